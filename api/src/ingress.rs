@@ -23,6 +23,14 @@ pub const DERIVED_GATEWAY_UID: &str = "derived-from-ingresses";
 /// - Value: `"true"`
 pub const HOST_LABEL: &str = "shardway.dev/ingress-host";
 
+/// All rules with this label whose first backendRef is the same Service share their sticky sessions, as the paths of Ingresses do. Without it,
+/// each rule has its own. `shardway migrate` sets the label.
+///
+/// - Label on: HTTPRoute, GRPCRoute
+/// - Set by: user
+/// - Value: `"true"`
+pub const SHARED_SESSIONS_LABEL: &str = "shardway.dev/shared-sessions";
+
 /// Accepts that Shardway loses these annotations or keys, so that the paths do not answer 500. Their supported parts still apply.
 ///
 /// - Annotation on: Ingress, or the ConfigMap of ingress-nginx

@@ -270,6 +270,11 @@ ingress:
   defaultCertificate: ""
   # Services that the Ingresses of all namespaces can use in auth-url, as NAMESPACE/NAME.
   authorizers: []
+  # Secrets that the Ingresses of all namespaces can use in auth-tls-secret, as NAMESPACE/NAME. Their Gateways can then use them too, so
+  # leave private keys out of them.
+  clientAuthorities: []
+  # Whether the annotation ssl-passthrough has no effect. Set it if ingress-nginx runs without --enable-ssl-passthrough.
+  ignorePassthrough: false
 
 wake:
   # Whether Services can use the annotation shardway.dev/wake. The operator gets the permission to scale Deployments and StatefulSets.

@@ -38,6 +38,7 @@ use crate::schema::{DURATION, HEADER_NAME, HOSTNAME};
 )]
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = ("has(self.connectTimeout) || has(self.idleTimeout) || has(self.tls) || has(self.loadBalancing) || has(self.limits) || has(self.slowStart) || has(self.ejection) || has(self.healthCheck) || has(self.failover) || has(self.proxyProtocol)", "set at least one field"))]
+#[x_kube(validation = ("!has(self.failoverTo) || has(self.failover)", "failoverTo needs failover"))]
 pub struct BackendPolicySpec {
     /// Services in this namespace.
     #[schemars(length(min = 1, max = 16))]
@@ -63,6 +64,9 @@ pub struct BackendPolicySpec {
     pub health_check: Option<HealthCheck>,
     /// Whether the other backendRefs of a rule get the requests of this Service while it has no healthy endpoint.
     pub failover: Option<bool>,
+    /// With failover. Weighted (default): a backendRef with the weight 0 gets no requests. Any: it gets them if no other one is healthy.
+    #[schemars(extend("enum" = ["Weighted", "Any"]))]
+    pub failover_to: Option<String>,
     /// V1 or V2: each TCP connection to an endpoint begins with a header of the PROXY protocol. For a TCPRoute or a TLSRoute, it has the address of the client.
     #[schemars(extend("enum" = ["V1", "V2"]))]
     pub proxy_protocol: Option<String>,

@@ -42,7 +42,7 @@ use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) || has(self.earlyHints)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) || has(self.earlyHints) || has(self.ingressNginx)", "set or disable at least one field"))]
 pub struct ClientPolicySpec {
     /// Gateways and ListenerSets in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
     #[schemars(length(min = 1, max = 16))]
@@ -54,9 +54,9 @@ pub struct ClientPolicySpec {
     /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides still apply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
-        length(min = 1, max = 11),
+        length(min = 1, max = 12),
         inner(pattern(
-            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints)$"
+            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -96,6 +96,23 @@ pub struct ClientPolicySpec {
     #[schemars(extend("enum" = ["All", "HTTP2"]))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub early_hints: Option<String>,
+    /// Backends get the headers of ingress-nginx: X-Scheme, X-Forwarded-Scheme, X-Original-Forwarded-For and X-Original-Forwarded-Host, but not Proxy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ingress_nginx: Option<IngressNginx>,
+}
+
+/// The request headers of ingress-nginx.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct IngressNginx {
+    /// Whether backends get the headers of a client whose names have an underscore. Default: false.
+    pub allow_underscores: Option<bool>,
+    /// Whether a trusted proxy of clientIP tells only the client IP, and not the scheme, the host and the port. Default: false.
+    #[serde(rename = "trustOnlyIP")]
+    pub trust_only_ip: Option<bool>,
+    /// Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then.
+    #[schemars(extend("enum" = ["Names", "Leaf"]))]
+    pub client_certificate: Option<String>,
 }
 
 /// Headers that the Gateway adds.

@@ -19,7 +19,7 @@ use crate::schema::{HEADER_NAME, HEADER_VALUE};
     doc = "A filter that rules and listeners in the same namespace name in an extensionRef."
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite and whileAsleep"))]
+#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.successHeaders)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite, whileAsleep and successHeaders"))]
 pub struct RouteFilterSpec {
     /// The rule matches only requests with such a body. Only for rules of HTTPRoutes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -37,6 +37,35 @@ pub struct RouteFilterSpec {
     /// for rules.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub while_asleep: Option<WhileAsleep>,
+    /// Changes the headers of responses with the status 200, 201, 204, 206, 301 to 304, 307 or 308, as add_header of nginx does. Only for rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub success_headers: Option<SuccessHeaders>,
+}
+
+/// Headers that errors must not get, such as Cache-Control.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SuccessHeaders {
+    /// They replace the headers with their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub set: Vec<LongHeader>,
+    /// They follow the headers with their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub add: Vec<LongHeader>,
+}
+
+/// A header with the limits of a ResponseHeaderModifier.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct LongHeader {
+    /// Name.
+    #[schemars(pattern(HEADER_NAME))]
+    pub name: String,
+    /// Value.
+    #[schemars(length(max = 4096), pattern(HEADER_VALUE))]
+    pub value: String,
 }
 
 /// The response for a backend that is scaled to zero.

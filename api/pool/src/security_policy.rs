@@ -214,6 +214,10 @@ pub struct JwtProvider {
     /// The claim iss.
     #[schemars(length(min = 1, max = 1024))]
     pub issuer: String,
+    /// For an issuer with {tenantid}, as that of Entra ID: the permitted values of the claim tid, or * for all. It needs jwks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 256), inner(length(min = 1, max = 64)))]
+    pub tenants: Vec<String>,
     /// The claim aud must contain one of them. The single value * accepts tokens for any audience.
     #[schemars(length(min = 1, max = 16), inner(length(min = 1, max = 1024)))]
     pub audiences: Vec<String>,
@@ -261,14 +265,34 @@ pub struct ClaimHeader {
 /// The authorization code flow of OpenID Connect, with PKCE.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
+#[x_kube(validation = ("has(self.secretRef) != has(self.publicClientID)", "set either secretRef or publicClientID"))]
+#[x_kube(validation = ("!(has(self.discoveryURL) && has(self.endpoints))", "set either discoveryURL or endpoints"))]
 pub struct Oidc {
     /// The URL of the issuer, with https, or with http if backendRef is set.
     #[schemars(length(max = 1024), pattern(URL))]
     pub issuer: String,
     /// Gets the calls of the shards instead of the hosts in the URLs of the issuer.
     pub backend_ref: Option<BackendRef>,
+    /// The discovery document, if it is not below the issuer, as with Azure AD B2C.
+    #[serde(rename = "discoveryURL")]
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub discovery_url: Option<String>,
+    /// They replace the discovery document.
+    pub endpoints: Option<Endpoints>,
+    /// For an issuer with {tenantid}, as that of Entra ID: the permitted values of the claim tid, or * for all. It needs discoveryURL or endpoints.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 256), inner(length(min = 1, max = 64)))]
+    pub tenants: Vec<String>,
     /// It has the keys client-id and client-secret.
-    pub secret_ref: SecretRef,
+    pub secret_ref: Option<SecretRef>,
+    /// The ID of a client without a secret.
+    #[serde(rename = "publicClientID")]
+    #[schemars(pattern("^[ -~]{1,256}$"))]
+    pub public_client_id: Option<String>,
+    /// Further parameters of the authorization request, such as access_type, audience or prompt.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub parameters: Vec<Parameter>,
     /// Scopes in addition to openid; default: profile and email.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16), inner(pattern(r"^[!#-\[\]-~]{1,256}$")))]
@@ -292,6 +316,44 @@ pub struct Oidc {
     pub claim_headers: Vec<ClaimHeader>,
     /// Whether the backend gets the user's access token in the header Authorization. Shards renew it with the refresh token.
     pub forward_access_token: Option<bool>,
+    /// Whether shards use the refresh token to update the claims of a session also without forwardAccessToken.
+    pub refresh_claims: Option<bool>,
+    /// Whether the session keeps the ID token, and the logout page of the issuer gets it as id_token_hint.
+    #[serde(rename = "logoutWithIDToken")]
+    pub logout_with_id_token: Option<bool>,
+}
+
+/// The URLs of an issuer.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Endpoints {
+    /// The login page.
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub authorization: String,
+    /// The token endpoint.
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub token: String,
+    /// The public keys.
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub jwks: String,
+    /// The UserInfo endpoint.
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub user_info: Option<String>,
+    /// The logout page.
+    #[schemars(length(max = 1024), pattern(URL))]
+    pub end_session: Option<String>,
+}
+
+/// A parameter of a URL.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Parameter {
+    /// Name.
+    #[schemars(pattern("^[-A-Za-z0-9_.]{1,64}$"))]
+    pub name: String,
+    /// The value, without escapes.
+    #[schemars(length(max = 1024))]
+    pub value: String,
 }
 
 /// Authorization by claim, user, method and path.
@@ -310,7 +372,7 @@ pub struct Authorization {
 /// It matches if each of its fields matches.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.methods) || has(self.paths) || has(self.users) || has(self.claims)", "set methods, paths, users or claims; use authorization.default for all other requests"))]
+#[x_kube(validation = ("has(self.methods) || has(self.paths) || has(self.users) || has(self.claims) || has(self.clientIPs)", "set methods, paths, users, claims or clientIPs; use authorization.default for all other requests"))]
 pub struct AuthorizationRule {
     /// Allow or Deny.
     #[schemars(extend("enum" = ["Allow", "Deny"]))]
@@ -331,6 +393,10 @@ pub struct AuthorizationRule {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16))]
     pub claims: Vec<Claim>,
+    /// Addresses and ranges. One of them must contain the client IP.
+    #[serde(default, rename = "clientIPs", skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 64), inner(pattern(ADDRESS_OR_CIDR)))]
+    pub client_ips: Vec<String>,
 }
 
 /// A path, as in an HTTPRoute.
@@ -353,6 +419,10 @@ pub struct Claim {
     /// A name, or a path with dots.
     #[schemars(length(min = 1, max = 256))]
     pub name: String,
+    /// Exact (default), or Wildcard: each * in a value stands for any text.
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["Exact", "Wildcard"]))]
+    pub type_: Option<String>,
     /// The claim, or one of its elements, must have one of these values.
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 256)))]
     pub values: Vec<String>,

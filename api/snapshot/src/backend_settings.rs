@@ -48,6 +48,10 @@ pub struct BackendSettings {
     #[n(12)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy_protocol: Option<ProxyVersion>,
+    /// `failoverTo: Any`. It is set only with `fails_over`.
+    #[n(13)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub uses_standby: Option<bool>,
 }
 
 /// A version of the PROXY protocol.

@@ -33,9 +33,9 @@ use serde::Serialize;
 
 pub use self::address::{AddressRange, ClientAddresses};
 pub use self::client::{
-    AddedHeaders, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts, DotSegments,
-    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
-    TlsParameters,
+    AddedHeaders, CertificateDetail, ClientField, ClientIp, ClientLimits, ClientSetting,
+    ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
+    NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
@@ -50,7 +50,8 @@ pub use self::retry::Retry;
 pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
 pub use self::security::{
     ApiKeyAuth, Authorization, AuthorizationRule, AuthorizerCache, AuthorizerOptions, BasicAuth,
-    ClaimHeader, CredentialPlace, JwtAuth, JwtProvider, KeySource, OidcLogin, PolicyAuthorizer,
+    ClaimHeader, CredentialPlace, IssuerEndpoints, JwtAuth, JwtProvider, KeySource, LoginOptions,
+    OidcLogin, PolicyAuthorizer, TENANT_ID,
 };
 pub use self::session::{SessionCookie, SessionPersistence};
 pub use self::stream::{StreamBackend, StreamRuleSpec};

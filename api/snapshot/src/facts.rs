@@ -194,6 +194,21 @@ pub struct TrustBundle {
     #[n(0)]
     #[serde(skip)]
     pub certificates: Vec<Vec<u8>>,
+    /// The revocation lists of `ca.crl`. They need level 4.
+    #[n(1)]
+    #[serde(skip)]
+    pub revoked: Option<Vec<Revoked>>,
+}
+
+/// The revoked certificates of one issuer.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Revoked {
+    /// Its name in DER.
+    #[n(0)]
+    pub issuer: Vec<u8>,
+    /// The content of each serial number in DER.
+    #[n(1)]
+    pub serials: Vec<Vec<u8>>,
 }
 
 /// Protocol of connections to the endpoints of a backend.

@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` in rules; `alpn` and `earlyHints` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `successHeaders` in rules; revoked certificates; the options of `oidc`, `jwt` and `authorization`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -50,6 +50,12 @@ impl Level {
     pub const USAGE: Self = Self(4);
     /// The first level with `otherHostnames: FirstUse`.
     pub const FIRST_USE: Self = Self(4);
+    /// The first level with the options of logins, issuers with tenants, and wildcards and addresses in `authorization`.
+    pub const IDENTITY_OPTIONS: Self = Self(4);
+    /// The first level with revoked certificates.
+    pub const REVOCATION: Self = Self(4);
+    /// The first level with the request headers of ingress-nginx, and with `successHeaders`.
+    pub const NGINX_HEADERS: Self = Self(4);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(4);
 
@@ -117,6 +123,7 @@ impl ClientField {
     pub fn level(&self) -> Level {
         match self {
             Self::Alpn(_) | Self::EarlyHints(_) => Level::CONNECTION_OPTIONS,
+            Self::IngressNginx(_) => Level::NGINX_HEADERS,
             Self::Headers(_) => Level(3),
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),

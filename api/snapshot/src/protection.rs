@@ -80,6 +80,7 @@ impl Filter {
             Self::BodyLimit(bytes) => Some(Restriction::BodyLimit(*bytes)),
             Self::RequestHeaders(_)
             | Self::ResponseHeaders(_)
+            | Self::SuccessHeaders(_)
             | Self::Rewrite(_)
             | Self::PathRewrite { .. }
             | Self::Mirror(_)
@@ -308,7 +309,9 @@ fn fate_of_check(old: &PolicyField, new: &PolicyField) -> Fate {
         (PolicyField::BasicAuth(old), PolicyField::BasicAuth(new)) => old.users == new.users,
         (PolicyField::ApiKey(old), PolicyField::ApiKey(new)) => old.keys == new.keys,
         (PolicyField::Oidc(old), PolicyField::Oidc(new)) => {
-            (&old.issuer, &old.client, &old.backend) == (&new.issuer, &new.client, &new.backend)
+            // A parameter can demand a second factor or an organisation.
+            (&old.issuer, &old.client, &old.backend, &old.options)
+                == (&new.issuer, &new.client, &new.backend, &new.options)
         }
         _ if old.name() == new.name() => false,
         _ => return Fate::Removed,

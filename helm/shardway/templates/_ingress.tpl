@@ -42,6 +42,14 @@ ingress-nginx/ingress-nginx-controller
 - name: SHARDWAY_INGRESS_DEFAULT_CERTIFICATE
   value: {{ quote . }}
 {{- end }}
+{{- with .Values.ingress.ignorePassthrough }}
+- name: SHARDWAY_INGRESS_IGNORE_PASSTHROUGH
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.clientAuthorities }}
+- name: SHARDWAY_INGRESS_CLIENT_AUTHORITIES
+  value: {{ join "," . | quote }}
+{{- end }}
 {{- with .Values.ingress.authorizers }}
 - name: SHARDWAY_INGRESS_AUTHORIZERS
   value: {{ join "," . | quote }}

@@ -45,6 +45,9 @@ pub(crate) struct Migrate {
     /// Let several namespaces have paths on one host, as ingress-nginx does
     #[arg(long)]
     shared_hosts: bool,
+    /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
+    #[arg(long)]
+    ignore_passthrough: bool,
     /// Instead, send GET requests for all paths to two addresses, and list the differences. An address is HOST or HOST:HTTP_PORT,HTTPS_PORT
     #[arg(long, num_args = 2, value_names = ["OLD", "NEW"], action = clap::ArgAction::Set)]
     compare: Vec<Address>,
@@ -76,6 +79,8 @@ impl Migrate {
             gateway_class: self.gateway_class.clone(),
             shared_hosts: self.shared_hosts,
             default_certificate: self.default_certificate.clone(),
+            ignores_passthrough: self.ignore_passthrough,
+            ..Options::default()
         };
         let conversion = convert(&input.documents, input.config_map.as_ref(), &options);
         if let [old, new] = &self.compare[..] {

@@ -52,6 +52,18 @@ pub(crate) struct IngressFlags {
     /// Services that the Ingresses of all namespaces can use in auth-url, NAMESPACE/NAME, comma-separated
     #[arg(long, env = "SHARDWAY_INGRESS_AUTHORIZERS", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Service, text))]
     ingress_authorizers: Vec<ObjectKey>,
+
+    /// Secrets that the Ingresses of all namespaces can use in auth-tls-secret, NAMESPACE/NAME, comma-separated
+    #[arg(long, env = "SHARDWAY_INGRESS_CLIENT_AUTHORITIES", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Secret, text))]
+    ingress_client_authorities: Vec<ObjectKey>,
+
+    /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
+    #[arg(
+        long,
+        env = "SHARDWAY_INGRESS_IGNORE_PASSTHROUGH",
+        default_value_t = false
+    )]
+    ingress_ignore_passthrough: bool,
 }
 
 impl IngressFlags {
@@ -70,6 +82,8 @@ impl IngressFlags {
             config_map: self.ingress_config_map.clone(),
             default_certificate: self.ingress_default_certificate.clone(),
             authorizers: self.ingress_authorizers.clone(),
+            client_authorities: self.ingress_client_authorities.clone(),
+            ignores_passthrough: self.ingress_ignore_passthrough,
             is_local: !self.is_enabled(),
         })
     }

@@ -20,8 +20,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use api_snapshot::config::ForwardedCertificates;
-use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::BytesMut;
 use rustls::ServerConfig;
 use rustls::server::Accepted;
@@ -34,6 +32,7 @@ use tokio_rustls::server::{StartHandshake, TlsStream};
 pub(crate) use self::hello::compare_server_names;
 use self::hello::{Hello, Refusal, read_hello, refuse_server_name};
 use crate::cause::{ConnectionCause, ConnectionFailure};
+use crate::client_certificates::ForwardedChain;
 use crate::context::{Client, Connection, OpenConnection, Phase, Protocol, Socket, SocketProtocol};
 use crate::http1_connection::Http1Connection;
 use crate::log;
@@ -197,7 +196,7 @@ async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), Connect
     }
 }
 
-/// Stores the name of a validated client. If the listener forwards the chain, also stores that as byte sequences (RFC 9440 section 2.1).
+/// Stores the name of a validated client. If the listener forwards the chain, also stores that.
 fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[CertificateDer<'_>]>) {
     let (Some(chain), Some(Some(validation))) = (chain, client.terminated_tls.get()) else {
         return;
@@ -211,15 +210,11 @@ fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[Certifi
     }
     let table = client.socket.gateway.table.load();
     let listener = table.listener_extensions(client.socket.listener_port, server_name);
-    if validation.is_required()
-        && listener.is_some_and(|listener| {
-            listener.client_policy.certificates != ForwardedCertificates::None
-        })
-    {
-        let values = chain
-            .iter()
-            .filter_map(|der| format!(":{}:", BASE64_STANDARD.encode(der)).try_into().ok());
-        let _ = client.state.certificates.set(values.collect());
+    let policy = listener
+        .filter(|_| validation.is_required())
+        .map(|listener| &listener.client_policy);
+    if let Some(forwarded) = policy.and_then(|policy| ForwardedChain::new(policy, chain)) {
+        let _ = client.state.certificates.set(forwarded);
     }
 }
 

@@ -33,6 +33,7 @@ mod authorizer_changes;
 mod budget;
 mod buffers;
 mod cause;
+mod client_certificates;
 mod client_verifier;
 mod config;
 mod connection;

@@ -1,5 +1,5 @@
 //! What the verification of backends and of clients adds to that of rustls: the dates and rights of trusted issuers, certificates that are
-//! trusted themselves, and readable reasons.
+//! trusted themselves, revocation, and readable reasons.
 
 mod reason;
 
@@ -40,6 +40,10 @@ impl PeerChain<'_> {
         by_rustls: Result<(), Error>,
         authorities: &[Arc<Authorities>],
     ) -> Result<(), Error> {
+        let mut sent = self.intermediates.iter().chain([self.certificate]);
+        if sent.any(|certificate| authorities.iter().any(|one| one.revokes(certificate))) {
+            return Err(CertificateError::Revoked.into());
+        }
         let issued = by_rustls.and_then(|()| Ok(self.check_issuer(authorities)?));
         if issued.is_ok() || !Authorities::contain(authorities, self.certificate) {
             return issued;

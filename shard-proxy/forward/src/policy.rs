@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 pub(crate) use self::issuer::{
     Content, DOCUMENT_BYTES_MAX, Discovery, Document, DocumentKey, Issuers,
 };
-pub(crate) use self::key_set::{Expected, KeySet, TokenError, unverified_issuer};
+pub(crate) use self::key_set::{Expected, KeySet, TokenError, unverified_claims};
 pub(crate) use self::limits::Limits;
 pub(crate) use self::passwords::Passwords;
 pub(crate) use self::refreshes::{Refreshed, Refreshes, Tokens};

@@ -1,5 +1,7 @@
 //! The ClientPolicy in effect for a listener: the address of the client, and the path.
 
+mod nginx;
+
 use std::net::{IpAddr, SocketAddr};
 
 use crate::head::Headers;
@@ -7,10 +9,11 @@ use crate::head::request::Parts;
 use api::path::{merge_slashes, normalise_request};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts,
-    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
-    TlsParameters,
+    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, NginxHeaders, PathHandling,
+    ProxyProtocol, TlsParameters,
 };
 
+pub use self::nginx::ClientCertificate;
 use crate::message::Cause;
 use crate::message::target::with_path;
 
@@ -32,6 +35,7 @@ pub struct ClientPolicy {
     pub headers: AddedHeaders,
     pub alpn: Vec<String>,
     pub early_hints: EarlyHints,
+    pub nginx: Option<NginxHeaders>,
 }
 
 impl ClientPolicy {
@@ -50,6 +54,7 @@ impl ClientPolicy {
                 ClientField::Headers(value) => policy.headers = value,
                 ClientField::Alpn(value) => policy.alpn = value,
                 ClientField::EarlyHints(value) => policy.early_hints = value,
+                ClientField::IngressNginx(value) => policy.nginx = Some(value),
             }
         }
         policy

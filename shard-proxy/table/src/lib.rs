@@ -62,7 +62,7 @@ mod while_asleep;
 pub use apply::ApplyError;
 pub use body::{BodyView, UnreadableBody};
 pub use body_match::BodyConditions;
-pub use client_policy::ClientPolicy;
+pub use client_policy::{ClientCertificate, ClientPolicy};
 pub use counters::RouteCounters;
 pub use explain::{Explanation, NearMiss};
 pub use extensions::{ListenerExtensions, RuleExtensions};

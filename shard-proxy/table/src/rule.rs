@@ -330,8 +330,12 @@ impl<B> Rule<B> {
     /// With another host or path, the redirect could reveal what a policy protects.
     fn only_redirects_to_https(&self) -> bool {
         let mut steps = self.steps.iter().map(Step::filter);
-        let first =
-            steps.find(|filter| !matches!(filter, Some(CompiledFilter::ResponseHeaders(_))));
+        let first = steps.find(|filter| {
+            !matches!(
+                filter,
+                Some(CompiledFilter::ResponseHeaders(_) | CompiledFilter::SuccessHeaders(_))
+            )
+        });
         matches!(first, Some(Some(CompiledFilter::Redirect(to)))
             if to.scheme.as_deref() == Some("https") && to.hostname.is_none() && to.path.is_none())
     }

@@ -50,6 +50,7 @@ pub use self::password::Password;
 pub(crate) use self::rate_limit::LimitStage;
 pub use self::rate_limit::RateLimit;
 pub use self::response::{BodyChange, ResponseHooks};
+pub(crate) use self::session_claims::denial_id;
 pub use self::session_claims::{SessionClaims, WantedClaims};
 pub use self::token::{Token, names_issuer};
 use crate::filter::{CompiledFilter, compile_filter};
@@ -186,6 +187,8 @@ pub struct Run {
     position: usize,
     /// The groups of alternatives of which a step has passed.
     satisfied: u8,
+    /// Whether the run has gone back to authentications that an address had lifted.
+    has_returned: bool,
     /// Why an alternative could not check the credentials of the request.
     failure: Option<Cause>,
     /// The result of the last authentication.
@@ -209,6 +212,8 @@ impl Run {
             match step.on_request(head, self.identity.as_deref(), hooks) {
                 Flow::Next => self.pass(steps),
                 Flow::Respond(Reply::Refuse(..)) if self.try_next_alternative(steps) => {}
+                Flow::Respond(Reply::Refuse(Cause::Forbidden, _))
+                    if self.return_to_authentication(steps, head) => {}
                 Flow::Respond(Reply::Refuse(cause, _))
                     if let Some(failure) = self.earlier_failure(cause) =>
                 {
@@ -218,6 +223,36 @@ impl Run {
             }
         }
         Flow::Next
+    }
+
+    /// With `satisfy: Any`, an allowed address lifts the authentications, so a rule for users cannot admit the request. Such a client
+    /// then gets the alternatives of all other clients. Returns whether the run continues with them.
+    #[cold]
+    fn return_to_authentication<B>(&mut self, steps: Steps<'_, B>, head: &RequestHead<'_>) -> bool {
+        let needs_identity = matches!(steps.get(self.position), Some(Step::Authorization(rules)) if rules.needs_identity());
+        let earlier = steps.inherited.iter().take(self.position).enumerate();
+        let alternatives = earlier.filter_map(|(position, step)| match step {
+            Step::Alternative(alternative) => Some((position, alternative)),
+            _ => None,
+        });
+        let is_lifted = |group: u8| {
+            let mut all = alternatives.clone();
+            all.any(|(_, one)| {
+                one.group == group
+                    && matches!(&one.step, Step::Addresses(rules) if rules.admits(head.client))
+            })
+        };
+        let mut authentications = alternatives
+            .clone()
+            .filter(|(_, one)| !matches!(one.step, Step::Addresses(_)));
+        let lifted = authentications.find(|(_, one)| is_lifted(one.group));
+        let Some((position, first)) = lifted.filter(|_| needs_identity && !self.has_returned)
+        else {
+            return false;
+        };
+        (self.position, self.has_returned) = (position, true);
+        self.satisfied &= !first.group;
+        true
     }
 
     /// The step at which the request waits or has ended, if a policy has it.

@@ -53,6 +53,34 @@ pub enum ClientField {
     /// `earlyHints`.
     #[n(10)]
     EarlyHints(#[n(0)] EarlyHints),
+    /// `ingressNginx`.
+    #[n(11)]
+    IngressNginx(#[n(0)] NginxHeaders),
+}
+
+/// Backends get the request headers of ingress-nginx.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct NginxHeaders {
+    /// Whether names with an underscore pass.
+    #[n(0)]
+    pub allows_underscores: bool,
+    /// Whether a trusted proxy tells only the address of the client.
+    #[n(1)]
+    pub trusts_only_address: bool,
+    /// What the headers `ssl-client-*` contain. `None` leaves those of the client.
+    #[n(2)]
+    pub certificate: Option<CertificateDetail>,
+}
+
+/// What backends learn about a validated certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub enum CertificateDetail {
+    /// Its subject and its issuer.
+    #[n(0)]
+    Names,
+    /// Also the certificate.
+    #[n(1)]
+    Leaf,
 }
 
 /// The clients that get interim responses other than `100 Continue`.
@@ -88,13 +116,14 @@ impl ClientField {
         "earlyHints",
     ];
     /// The other fields.
-    pub const OF_LISTENER: [&str; 6] = [
+    pub const OF_LISTENER: [&str; 7] = [
         "clientIP",
         "tls",
         "clientCertificate",
         "paths",
         "headers",
         "alpn",
+        "ingressNginx",
     ];
 
     /// Its name in the spec.
@@ -111,6 +140,7 @@ impl ClientField {
             Self::Headers(_) => "headers",
             Self::Alpn(_) => "alpn",
             Self::EarlyHints(_) => "earlyHints",
+            Self::IngressNginx(_) => "ingressNginx",
         }
     }
 }

@@ -11,6 +11,7 @@
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
 use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
+use crate::Level;
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
@@ -53,8 +54,25 @@ impl<C> Encode<C> for GatewayEntry {
         _: &mut C,
     ) -> Result<(), encode::Error<W::Error>> {
         let base = match self {
-            Self::Rule(rule) if rule.filters.iter().any(Filter::is_while_asleep) => LEVEL_4,
+            Self::Rule(rule)
+                if rule
+                    .backends
+                    .iter()
+                    .flat_map(|backend| &backend.filters)
+                    .chain(&rule.filters)
+                    .any(|filter| filter.level() > Level::POLICIES) =>
+            {
+                LEVEL_4
+            }
             Self::Policy(policy) if policy.merging.is_additive => LEVEL_4,
+            Self::Policy(policy)
+                if policy
+                    .fields
+                    .iter()
+                    .any(|field| field.level() > Level::POLICIES) =>
+            {
+                LEVEL_4
+            }
             Self::Gateway(spec) if spec.host_owners.is_some() => LEVEL_4,
             _ if self.needs_level_3() => LEVEL_3,
             _ => 0,

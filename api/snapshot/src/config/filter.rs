@@ -4,6 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence};
+use crate::Level;
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -65,9 +66,20 @@ pub enum Filter {
         #[n(1)]
         response: Box<DirectResponse>,
     },
+    /// Changes the headers of a response that is not an error. Needs format level 4.
+    #[n(14)]
+    SuccessHeaders(#[n(0)] HeaderChanges),
 }
 
 impl Filter {
+    /// The format level that a rule with this filter needs.
+    pub fn level(&self) -> Level {
+        match self {
+            Self::WhileAsleep { .. } | Self::SuccessHeaders(_) => Level(4),
+            _ => Level::FIRST,
+        }
+    }
+
     /// Whether it is [`Filter::WhileAsleep`].
     pub fn is_while_asleep(&self) -> bool {
         matches!(self, Self::WhileAsleep { .. })

@@ -10,6 +10,7 @@ use super::{
     Cors, ErrorPage, JwtAuth, KeySource, LimitKey, OidcLogin, PageBody, PolicyAuthorizer,
     PolicyTimeouts, RateLimit, Retry,
 };
+use crate::Level;
 use crate::policy_facts::PolicyDataKey;
 
 /// One field of a policy.
@@ -95,6 +96,24 @@ impl PolicyField {
         }
     }
 
+    /// The format level that this value needs.
+    pub fn level(&self) -> Level {
+        let is_newer = match self {
+            Self::Jwt(jwt) => jwt.providers.iter().any(|one| one.tenants.is_some()),
+            Self::Oidc(login) => !login.options.is_default(),
+            Self::Authorization(authorization) => {
+                let mut rules = authorization.rules.iter();
+                rules.any(|rule| rule.wildcard_claims.is_some() || rule.clients.is_some())
+            }
+            _ => false,
+        };
+        if is_newer {
+            Level::IDENTITY_OPTIONS
+        } else {
+            Level::POLICIES
+        }
+    }
+
     /// The backends that it calls.
     pub fn targets(&self) -> Vec<&BackendTarget> {
         match self {
@@ -146,7 +165,7 @@ impl PolicyField {
         match self {
             Self::ApiKey(auth) => vec![&auth.keys],
             Self::BasicAuth(auth) => vec![&auth.users],
-            Self::Oidc(login) => vec![&login.client],
+            Self::Oidc(login) => Vec::from_iter(&login.client),
             Self::Jwt(jwt) => {
                 Vec::from_iter(
                     jwt.providers

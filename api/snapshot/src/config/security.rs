@@ -3,8 +3,11 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use super::{BackendTarget, ExternalAuth};
+use super::{AddressRange, BackendTarget, ExternalAuth, NameValue};
 use crate::policy_facts::PolicyDataKey;
+
+/// The part of an issuer that differs between its tenants. Entra ID writes it into its discovery document.
+pub const TENANT_ID: &str = "{tenantid}";
 
 /// `basicAuth` (RFC 7617).
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -90,6 +93,10 @@ pub struct JwtProvider {
     /// Claims that the backend gets.
     #[n(4)]
     pub claim_headers: Vec<ClaimHeader>,
+    /// The values of the claim `tid` that can replace [`TENANT_ID`] in the issuer, or `*`. It needs level 4.
+    #[n(5)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tenants: Option<Vec<String>>,
 }
 
 /// Where a JSON Web Key Set comes from.
@@ -130,9 +137,9 @@ pub struct OidcLogin {
     /// Gets the calls instead of the hosts in the issuer's URLs.
     #[n(1)]
     pub backend: Option<BackendTarget>,
-    /// The ID and the secret of the client.
+    /// The ID and the secret of the client. `None` with [`LoginOptions::public_client_id`].
     #[n(2)]
-    pub client: PolicyDataKey,
+    pub client: Option<PolicyDataKey>,
     /// They include `openid`.
     #[n(3)]
     pub scopes: Vec<String>,
@@ -154,6 +161,69 @@ pub struct OidcLogin {
     /// Replaces the logout page of the issuer.
     #[n(9)]
     pub logout_url: Option<String>,
+    /// The settings that need level 4.
+    #[cbor(n(10), skip_if = "LoginOptions::is_default")]
+    #[serde(skip_serializing_if = "LoginOptions::is_default")]
+    pub options: LoginOptions,
+}
+
+impl OidcLogin {
+    /// Whether a session has the access token and the refresh token.
+    pub fn keeps_tokens(&self) -> bool {
+        self.forwards_access_token || self.options.refreshes_claims
+    }
+}
+
+/// What only some issuers need.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct LoginOptions {
+    /// Further parameters of the authorization request.
+    #[n(0)]
+    pub parameters: Vec<NameValue>,
+    /// `None`: the well-known path below the issuer.
+    #[n(1)]
+    pub discovery_url: Option<String>,
+    /// They replace the discovery document.
+    #[n(2)]
+    pub endpoints: Option<IssuerEndpoints>,
+    /// As [`JwtProvider::tenants`].
+    #[n(3)]
+    pub tenants: Option<Vec<String>>,
+    /// The ID of a client without a secret.
+    #[n(4)]
+    pub public_client_id: Option<String>,
+    /// `refreshClaims`.
+    #[n(5)]
+    pub refreshes_claims: bool,
+    /// Whether a session keeps its ID token for the logout.
+    #[n(6)]
+    pub keeps_id_token: bool,
+}
+
+impl LoginOptions {
+    pub(super) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The URLs of an issuer.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct IssuerEndpoints {
+    /// The login page.
+    #[n(0)]
+    pub authorization: String,
+    /// The token endpoint.
+    #[n(1)]
+    pub token: String,
+    /// The public keys.
+    #[n(2)]
+    pub keys: String,
+    /// The UserInfo endpoint.
+    #[n(3)]
+    pub user_info: Option<String>,
+    /// The logout page.
+    #[n(4)]
+    pub logout: Option<String>,
 }
 
 /// `authorization`.
@@ -167,7 +237,7 @@ pub struct Authorization {
     pub allows_others: bool,
 }
 
-/// It matches if each list that is not empty has a matching element. All `claims` must match.
+/// It matches if each list that is not empty has a matching element. All conditions on claims must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
 pub struct AuthorizationRule {
     /// Whether matching requests pass.
@@ -185,6 +255,14 @@ pub struct AuthorizationRule {
     /// Each claim, with the values of which it must have one.
     #[n(4)]
     pub claims: Vec<(String, Vec<String>)>,
+    /// As `claims`, but a `*` stands for any text. Like `clients`, it needs level 4.
+    #[n(5)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wildcard_claims: Option<Vec<(String, Vec<String>)>>,
+    /// The addresses of the client.
+    #[n(6)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clients: Option<Vec<AddressRange>>,
 }
 
 /// `extAuth`.

@@ -6,6 +6,8 @@
 //!
 //! It deliberately does not know who signs the certificates, or what the connections carry.
 
+mod openssl_names;
+
 use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
@@ -17,6 +19,8 @@ use rustls_pki_types::CertificateDer;
 use x509_parser::prelude::{
     FromDer, GeneralName, SubjectPublicKeyInfo, X509Name, oid_registry, oid2abbrev,
 };
+
+pub use self::openssl_names::names_as_in_openssl;
 
 /// Returns the start and the end of a certificate's validity, or `None` if the certificate cannot be parsed.
 pub fn validity(certificate: &CertificateDer<'_>) -> Option<(SystemTime, SystemTime)> {

@@ -45,11 +45,11 @@ pub(super) fn of_spec(document: &Document) -> Vec<Problem> {
 /// A Deny rule with such a value lets everyone pass.
 fn wildcards(spec: &Value) -> impl Iterator<Item = Problem> {
     list(&spec["authorization"]["rules"]).enumerate().filter_map(|(position, rule)| {
-        let claims = list(&rule["claims"]).flat_map(|claim| list(&claim["values"]));
+        let claims = list(&rule["claims"]).filter(|claim| claim["type"] != "Wildcard").flat_map(|claim| list(&claim["values"]));
         let value = list(&rule["users"]).chain(claims).map(text).find(|value| value.contains('*'))?;
         Some(problem!(
             "spec.authorization.rules[{position}]",
-            "{value:?} matches only this exact text, because users and claims have no wildcards; list each value, or use a claim that has the domain or the group"
+            "{value:?} matches only this exact text; for a wildcard, use a claim with type: Wildcard"
         ))
     })
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
-use operator_ingress::{CONTROLLER_LABEL as LABEL, is_config_of_controller, is_ingress};
+use operator_ingress::{
+    CONTROLLER_LABEL as LABEL, header_maps, is_config_of_controller, is_ingress,
+};
 use operator_objects::Document;
 use operator_objects::spec::Ingress;
 
@@ -38,7 +40,9 @@ impl Input {
         }];
         notes.extend(namespace.map(|_| "other namespaces are not read; their Ingresses can restrict paths of the same hosts".to_owned()));
         let total = documents.iter().filter(|one| is_ingress(one)).count();
-        documents.retain(|document| namespace.is_none_or(|only| document.namespace == only));
+        documents.retain(|document| {
+            document.kind == "ConfigMap" || namespace.is_none_or(|only| document.namespace == only)
+        });
         let others = documents.extract_if(.., |document| {
             is_ingress(document)
                 && Ingress::class_of(&document.object).is_some_and(|other| other != class)
@@ -162,6 +166,22 @@ pub(super) async fn from_cluster(
     };
     let maps = list(cluster, "", "ConfigMap", &maps).await;
     documents.extend(maps.context("read the ConfigMap of ingress-nginx; name it with --config-map, or convert the output of `kubectl get ingress,service -o yaml`")?);
+    for key in find_config_map(&documents, config_map)?
+        .map(header_maps)
+        .unwrap_or_default()
+    {
+        if documents.iter().all(|known| known.key() != key) {
+            let url = format!(
+                "/api/v1/namespaces/{}/configmaps?fieldSelector=metadata.name%3D{}&",
+                key.namespace, key.name
+            );
+            documents.extend(
+                list(cluster, "", "ConfigMap", &url)
+                    .await
+                    .with_context(|| format!("read {key}"))?,
+            );
+        }
+    }
     Ok(documents)
 }
 

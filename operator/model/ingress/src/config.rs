@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use api::{Kind, ObjectKey};
 use operator_objects::Document;
 use serde_json::{Value, json};
 
 use crate::annotations::{Defaults, finding_for_loss};
 use crate::catalogue::Scope;
 use crate::finding::{Finding, Findings, Verdict};
+use crate::reply::Reply;
+use crate::snippet::{Block, Condition, Snippet};
 use crate::values::{self, Parsed, boolean, number};
 
 /// Keys that are the default of the annotation with the same name, without `global-`.
@@ -15,8 +18,7 @@ const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout
     whitelist-source-range denylist-source-range global-auth-url global-auth-method global-auth-signin global-auth-signin-redirect-param \
     global-auth-response-headers";
 /// Keys without a translation that can restrict access.
-const RESTRICTIONS: &str = "block-cidrs block-user-agents block-referers enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet \
-    http-snippet server-snippet location-snippet global-auth-snippet add-headers proxy-set-headers plugins";
+const RESTRICTIONS: &str = "enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
 const VISIBLE: &str = "custom-http-errors enable-brotli compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
     proxy-next-upstream retry-non-idempotent service-upstream gzip-types limit-req-status-code";
@@ -29,6 +31,27 @@ pub fn is_config_of_controller(name: &str, label: Option<&str>) -> bool {
     name == "nginx-configuration"
         || name.ends_with("ingress-nginx-controller")
         || (label == Some(CONTROLLER_LABEL.1) && name.ends_with("-controller"))
+}
+
+/// The ConfigMaps with headers that the ConfigMap of ingress-nginx names.
+pub fn header_maps(config_map: &Document) -> Vec<ObjectKey> {
+    let names =
+        ["add-headers", "proxy-set-headers"].map(|key| config_map.object["data"][key].as_str());
+    names
+        .into_iter()
+        .filter_map(|name| header_map(name?).ok())
+        .collect()
+}
+
+fn header_map(text: &str) -> Parsed<ObjectKey> {
+    let (namespace, name) = text
+        .trim()
+        .split_once('/')
+        .ok_or_else(|| values::invalid(text, "NAMESPACE/NAME"))?;
+    Ok(Kind::ConfigMap.object(
+        &values::object_name(namespace)?,
+        &values::object_name(name)?,
+    ))
 }
 
 #[derive(Debug)]
@@ -50,11 +73,23 @@ pub(crate) struct Config {
     pub(crate) compression: Value,
     /// The fields of each ClientPolicy.
     pub(crate) client_policy: Value,
+    /// `ingressNginx` of each ClientPolicy.
+    pub(crate) request_headers: Value,
+    /// `block-cidrs`.
+    pub(crate) blocked: Vec<String>,
+    /// What the blocks `http`, `server` and `location` of each host get.
+    pub(crate) http: Snippet,
+    pub(crate) server: Snippet,
+    pub(crate) location: Snippet,
 }
 
 impl Config {
-    /// Without a ConfigMap, the defaults of ingress-nginx apply.
-    pub(crate) fn read(config_map: Option<&Document>, findings: &mut Findings) -> Self {
+    /// Without a ConfigMap, the defaults of ingress-nginx apply. `others` contain its [`header_maps`].
+    pub(crate) fn read(
+        config_map: Option<&Document>,
+        others: &[Document],
+        findings: &mut Findings,
+    ) -> Self {
         let data = config_map.and_then(|map| map.object["data"].as_object());
         let text = |value: &Value| {
             value
@@ -76,7 +111,27 @@ impl Config {
         let trusts_scheme = keys.restriction("use-forwarded-headers", boolean) == Some(true);
         let min_size = keys.setting("gzip-min-length", number).unwrap_or(256);
         let has_gzip = keys.setting("use-gzip", boolean) == Some(true);
+        let has_real_ip = keys.restriction("enable-real-ip", boolean) == Some(true);
+        let allows_underscores =
+            keys.setting("enable-underscores-in-headers", boolean) == Some(true);
+        let (mut http, mut location) = (
+            keys.http_block(),
+            keys.snippet("location-snippet", Block::Location),
+        );
+        keys.headers("add-headers", others, |name, value| {
+            http.set_response_header(name, value)
+        });
+        keys.headers("proxy-set-headers", others, |name, value| {
+            location.set_request_header(name, value)
+        });
         Self {
+            request_headers: json!({"allowUnderscores": allows_underscores, "trustOnlyIP": (has_real_ip && !trusts_scheme).then_some(true)}),
+            blocked: keys
+                .restriction("block-cidrs", values::ranges)
+                .unwrap_or_default(),
+            server: keys.snippet("server-snippet", Block::Server),
+            http,
+            location,
             defaults: keys.defaults(),
             hsts: keys.hsts(),
             redirect_status: keys
@@ -89,7 +144,7 @@ impl Config {
                 .unwrap_or_default(),
             trusts_scheme,
             compression: json!(has_gzip.then(|| json!({"types": ["Gzip"], "minSize": min_size}))),
-            client_policy: keys.client_policy(trusts_scheme),
+            client_policy: keys.client_policy(trusts_scheme, has_real_ip),
             is_refused: keys.report_unread(),
         }
     }
@@ -109,6 +164,64 @@ impl Keys<'_> {
             Some((key.trim_start_matches("global-"), (key, value)))
         });
         defaults.collect()
+    }
+
+    fn http_block(&mut self) -> Snippet {
+        self.restriction("http-snippet", Snippet::check_definitions);
+        let mut block = Snippet::default();
+        for (key, header) in [
+            ("block-user-agents", "user-agent"),
+            ("block-referers", "referer"),
+        ] {
+            let condition = self.restriction(key, |text| Condition::of_map(header, text));
+            block.conditions.extend(
+                condition.map(|condition| (condition, Snippet::replying(Reply::text(403, None)))),
+            );
+        }
+        block
+    }
+
+    fn snippet(&mut self, key: &str, within: Block) -> Snippet {
+        let snippet = self
+            .restriction(key, |text| Snippet::parse(text, within))
+            .unwrap_or_default();
+        for cause in &snippet.losses {
+            self.lose(key, Scope::Host, cause);
+        }
+        if snippet.reply.is_some()
+            || snippet.user_header.is_some()
+            || snippet.server_name.is_some()
+            || !snippet.input.is_empty()
+        {
+            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, $remote_user, proxy_ssl_name or input headers");
+        }
+        snippet
+    }
+
+    /// Passes on each header in the ConfigMap that a key names.
+    fn headers(
+        &mut self,
+        key: &str,
+        others: &[Document],
+        mut set: impl FnMut(&str, &str) -> Parsed<()>,
+    ) {
+        let find = |text: &str| {
+            let wanted = header_map(text)?;
+            let found = others
+                .iter()
+                .find(|other| other.name == *wanted.name && other.key() == wanted);
+            found.ok_or_else(|| format!("{wanted} is missing; add it"))
+        };
+        let map = self.restriction(key, find);
+        for (name, value) in map
+            .and_then(|map| map.object["data"].as_object())
+            .into_iter()
+            .flatten()
+        {
+            if let Err(error) = set(name, value.as_str().unwrap_or_default().trim()) {
+                self.lose(key, Scope::Nothing, &format!("{name}: {error}"));
+            }
+        }
     }
 
     fn hsts(&mut self) -> Option<String> {
@@ -132,13 +245,12 @@ impl Keys<'_> {
         }
     }
 
-    fn client_policy(&mut self, trusts_scheme: bool) -> Value {
+    fn client_policy(&mut self, trusts_scheme: bool, has_real_ip: bool) -> Value {
         let mut policy = json!({"headers": {"realIP": true, "requestID": true}});
         let proxies = self.restriction("proxy-real-ip-cidr", values::ranges);
         let has_proxies = proxies.is_some();
         let proxies = proxies.unwrap_or_else(|| vec!["0.0.0.0/0".into()]);
         let header = self.restriction("forwarded-for-header", values::token);
-        let has_real_ip = self.restriction("enable-real-ip", boolean) == Some(true);
         let has_proxy_protocol = self.restriction("use-proxy-protocol", boolean) == Some(true);
         if has_proxy_protocol {
             policy["proxyProtocol"] = json!({"mode": "Required", "trustedCIDRs": proxies});

@@ -59,6 +59,19 @@ impl HeaderChanges {
         }
     }
 
+    /// The changes that turn the result of `earlier` into that of these changes. `added` has the values that `earlier` does not add.
+    pub(crate) fn after(&self, earlier: &Self, added: &Self) -> Self {
+        let different = self
+            .0
+            .iter()
+            .filter(|(name, change)| earlier.0.get(*name) != Some(change));
+        let changes = different.filter_map(|(name, change)| match change {
+            Change::Add(_) => Some((name.clone(), added.0.get(name)?.clone())),
+            _ => Some((name.clone(), change.clone())),
+        });
+        Self(changes.collect())
+    }
+
     /// An `HTTPHeaderFilter`; `None` without changes.
     pub(crate) fn modifier(&self) -> Option<Value> {
         let mut lists = BTreeMap::<_, Vec<_>>::new();

@@ -6,6 +6,7 @@ mod locations;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
+use api_snapshot::Level;
 use serde_json::Value;
 
 pub(crate) use self::locations::{Forward, Location, Target};
@@ -16,7 +17,9 @@ use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
 use crate::settings::Annotated;
-use crate::snippet::Snippet;
+use crate::snippet::{Condition, Snippet};
+
+const OTHER_CERTIFICATES_MAX: usize = 15;
 
 /// A request with which two gateways can be compared.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +36,7 @@ pub struct Sample {
 pub(crate) type SecretKey<'a> = (&'a str, &'a str);
 
 pub(crate) struct Host<'a> {
+    pub(crate) options: &'a Options,
     /// Empty for the rules without a host.
     pub(crate) name: &'a str,
     /// That of its Gateway.
@@ -45,6 +49,8 @@ pub(crate) struct Host<'a> {
     /// Whether an Ingress has `spec.tls`. ingress-nginx then redirects to HTTPS, also without a certificate.
     pub(crate) wants_tls: bool,
     pub(crate) certificate: Option<SecretKey<'a>>,
+    /// If no entry of `spec.tls` lists the host: further Secrets, among which a shard chooses by the names in their certificates.
+    other_certificates: Vec<SecretKey<'a>>,
     pub(crate) client_authority: Option<SecretKey<'a>>,
     pub(crate) snippet: Option<(&'a Annotated<'a>, &'a Snippet)>,
     pub(crate) locations: Vec<Location<'a>>,
@@ -57,7 +63,7 @@ pub(crate) struct Host<'a> {
 /// `ingresses` are in the order of their seniority.
 pub(crate) fn gather<'a>(
     ingresses: &'a [Annotated<'a>],
-    config: &Config,
+    config: &'a Config,
     options: &'a Options,
     findings: &mut Findings,
 ) -> Vec<Host<'a>> {
@@ -78,7 +84,7 @@ pub(crate) fn gather<'a>(
             .into_iter()
             .partition(|one| one.canary.is_some());
         if mains.is_empty() {
-            locations::attach_canaries(name, &mut [], &canaries, findings);
+            locations::attach_canaries(name, options, &mut [], &canaries, findings);
             continue;
         }
         // ingress-nginx lends the certificate of a wildcard too (`certificate.lua`).
@@ -90,10 +96,11 @@ pub(crate) fn gather<'a>(
         let is_refused =
             config.is_refused || host.ingresses.iter().any(|one| one.refused == Scope::Host);
         host.locations = match is_refused {
-            true => vec![Location::refusing_all(host.owner())],
-            false => locations::of_host(&host, &canaries, findings),
+            true => locations::of_refused_host(&host),
+            false => locations::of_host(&host, config, &canaries, findings),
         };
-        host.decide_passthrough(findings);
+        host.decide_passthrough(config, findings);
+        host.decide_grpc_route(config);
         host.report_differences(config, findings);
         hosts.push(host);
     }
@@ -163,15 +170,37 @@ impl<'a> Host<'a> {
             .default_certificate
             .as_ref()
             .map(|(namespace, name)| (namespace.as_str(), name.as_str()));
-        let authority =
-            |one: &'a Annotated<'a>| Some((one.namespace(), one.host.client_authority.as_deref()?));
+        let authority = |one: &'a Annotated<'a>| {
+            let (namespace, name) = one.host.client_authority.as_ref()?;
+            Some((namespace.as_str(), name.as_str()))
+        };
+        let listed = listed_secret(&ingresses, name);
+        let unlisted = ingresses.iter().filter(|one| {
+            listed.is_none() || one.ingress.listed_secret(name) == listed.map(|(_, name)| name)
+        });
+        let candidates = unlisted.flat_map(|one| {
+            one.ingress
+                .candidate_secrets(name)
+                .map(|secret| (one.namespace(), secret))
+        });
+        let mut candidates = BTreeSet::from_iter(candidates);
+        let certificate = listed
+            .or(default)
+            .or(of_wildcard)
+            .or(candidates.first().copied());
+        candidates.retain(|other| Some(*other) != certificate);
         Self {
+            options,
+            other_certificates: candidates
+                .into_iter()
+                .take(OTHER_CERTIFICATES_MAX)
+                .collect(),
             name,
             namespace: ingresses[0].namespace(),
             aliases: Vec::new(),
             redirected_name: None,
             wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
-            certificate: listed_secret(&ingresses, name).or(default).or(of_wildcard),
+            certificate,
             client_authority: oldest_setting(&ingresses, "auth-tls-secret", authority, findings)
                 .map(|(_, secret)| secret),
             snippet: oldest_setting(
@@ -193,7 +222,7 @@ impl<'a> Host<'a> {
     }
 
     /// The location, if there is only one. The solver of cert-manager comes and goes, and must not change how a host is served.
-    pub(crate) fn only_location(&self) -> Option<&Location<'a>> {
+    fn only_location(&self) -> Option<&Location<'a>> {
         let mut lasting = self.locations.iter().filter(|one| !one.is_challenge());
         lasting.next().filter(|_| lasting.next().is_none())
     }
@@ -205,9 +234,65 @@ impl<'a> Host<'a> {
             .chain(self.aliases.iter().map(String::as_str))
     }
 
-    pub(crate) fn certificate_for(&self, name: &str) -> Option<SecretKey<'a>> {
-        self.certificate
-            .map(|main| listed_secret(&self.ingresses, name).unwrap_or(main))
+    /// The Secrets for one of its names. Empty without HTTPS.
+    pub(crate) fn certificates_for(&self, name: &str) -> Vec<SecretKey<'a>> {
+        let first = self
+            .certificate
+            .map(|main| listed_secret(&self.ingresses, name).unwrap_or(main));
+        let others = self
+            .other_certificates
+            .iter()
+            .copied()
+            .filter(|other| Some(*other) != first);
+        first.into_iter().chain(others).collect()
+    }
+
+    /// Whether shards set the request headers of ingress-nginx, and can leave headers out of errors.
+    pub(crate) fn has_nginx_headers(&self) -> bool {
+        self.options.level >= Level::NGINX_HEADERS
+    }
+
+    /// Whether a canary without endpoints can pass its requests on.
+    pub(crate) fn can_fail_over(&self) -> bool {
+        self.options.level >= Level::CONNECTION_OPTIONS
+    }
+
+    /// A GRPCRoute takes all calls, so the restrictions of another location or of a condition would not apply to them.
+    fn decide_grpc_route(&mut self, config: &'a Config) {
+        let takes_all = self.only_location().is_some_and(|only| {
+            let settings = &only.source.paths;
+            let is_unchanged = only
+                .forward()
+                .is_some_and(|forward| forward.rewrite.is_none())
+                && settings.upstream_host.is_none();
+            settings.is_grpc
+                && only.pattern == Pattern::root()
+                && is_unchanged
+                && self.conditions(config, only).next().is_none()
+        });
+        for location in &mut self.locations {
+            location.has_grpc_route = takes_all && !location.is_challenge();
+        }
+    }
+
+    /// The blocks `if` for the requests of a location, in the order of nginx.
+    pub(crate) fn conditions(
+        &self,
+        config: &'a Config,
+        location: &Location<'a>,
+    ) -> impl Iterator<Item = &'a (Condition, Snippet)> + use<'a> {
+        let of_server = [
+            Some(&config.http),
+            Some(&config.server),
+            self.snippet.map(|(_, snippet)| snippet),
+        ];
+        let of_location = [&location.source.paths.snippet, &config.location]
+            .map(|snippet| location.path.map(|_| snippet));
+        of_server
+            .into_iter()
+            .chain(of_location)
+            .flatten()
+            .flat_map(|snippet| &snippet.conditions)
     }
 
     fn claim_other_names(&mut self, taken: &mut BTreeSet<String>, findings: &mut Findings) {
@@ -245,7 +330,7 @@ impl<'a> Host<'a> {
     }
 
     /// The annotation has no effect without a flag of the controller. So restrictions beside it may be in effect today.
-    fn decide_passthrough(&mut self, findings: &mut Findings) {
+    fn decide_passthrough(&mut self, config: &Config, findings: &mut Findings) {
         let Some(by) = self.ingresses.iter().find(|one| one.host.is_passthrough) else {
             return;
         };
@@ -253,9 +338,18 @@ impl<'a> Host<'a> {
             location.pattern == Pattern::root()
                 && location.forward().is_some()
                 && !location.source.paths.security.restricts()
+                && location.source.paths.snippet.conditions.is_empty()
         };
-        self.is_passthrough = self.only_location().is_some_and(is_plain)
+        // The snippet of the ConfigMap is for all hosts, so it does not show that this one depends on it.
+        let mut own = self.locations.iter().filter(|location| {
+            !location.is_challenge() && !location.block.is_some_and(|block| config.server.contains(block))
+        });
+        self.is_passthrough = own.next().is_some_and(is_plain)
+            && own.next().is_none()
             && self.client_authority.is_none()
+            && self
+                .snippet
+                .is_none_or(|(_, snippet)| snippet.conditions.is_empty())
             && !self.name.is_empty();
         let cause = "it needs a named host with only the path / and without restrictions";
         if !self.is_passthrough
@@ -263,6 +357,16 @@ impl<'a> Host<'a> {
         {
             self.locations = vec![Location::refusing_all(self.owner())];
         }
+    }
+
+    /// Whether its first certificate is the default one, or that of a wildcard.
+    fn has_lent_certificate(&self) -> bool {
+        let mut own = self.ingresses.iter().flat_map(|one| {
+            one.ingress
+                .candidate_secrets(self.name)
+                .map(|secret| (one.namespace(), secret))
+        });
+        !own.any(|secret| Some(secret) == self.certificate)
     }
 
     fn report_differences(&self, config: &Config, findings: &mut Findings) {
@@ -288,6 +392,18 @@ impl<'a> Host<'a> {
                 Verdict::Omitted,
                 &format!("the host {:?} has no path, so it answers 404", self.name),
             );
+        }
+        if self.wants_tls
+            && self.certificate.is_some()
+            && !self.name.is_empty()
+            && listed_secret(&self.ingresses, self.name).is_none()
+            && !self.has_lent_certificate()
+        {
+            let message = format!(
+                "no entry lists the host {:?}, so one of the certificates must have that name",
+                self.name
+            );
+            report("spec.tls", Verdict::Changed, &message);
         }
         let is_forced = !config.trusts_scheme
             && self

@@ -136,6 +136,21 @@ impl<'a> Ingress<'a> {
             .filter(|name| values::object_name(name).is_ok())
     }
 
+    /// The Secrets of all entries in `spec.tls`, unless one lists the host or its wildcard. ingress-nginx then searches their certificates for it.
+    pub(crate) fn candidate_secrets(&self, host: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+        let wildcard = format!("*.{}", host.split_once('.').unwrap_or_default().1);
+        let mut listed = self.tls.iter().flat_map(|entry| items(&entry["hosts"]));
+        let entries = if host.is_empty() || listed.any(|name| *name == host || *name == wildcard) {
+            &[]
+        } else {
+            self.tls
+        };
+        entries
+            .iter()
+            .filter_map(|entry| entry["secretName"].as_str())
+            .filter(|name| values::object_name(name).is_ok())
+    }
+
     pub(crate) fn finding(&self, field: &str, verdict: Verdict, message: &str) -> Finding {
         Finding::new(&self.key, field, verdict, message)
     }

@@ -21,6 +21,7 @@
 mod annotations;
 pub mod catalogue;
 mod config;
+mod escapes;
 mod finding;
 mod headers;
 mod host;
@@ -41,10 +42,12 @@ mod values;
 
 use std::collections::BTreeSet;
 
+use api::ObjectKey;
+use api_snapshot::Level;
 use operator_objects::Document;
 
 use self::config::Config;
-pub use self::config::{CONTROLLER_LABEL, is_config_of_controller};
+pub use self::config::{CONTROLLER_LABEL, header_maps, is_config_of_controller};
 pub use self::finding::{Finding, Verdict};
 pub use self::host::Sample;
 use self::ingress::Ingress;
@@ -56,7 +59,7 @@ use self::services::Services;
 use self::settings::Annotated;
 
 /// The decisions of the platform.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Options {
     /// The class of all Gateways.
     pub gateway_class: String,
@@ -64,6 +67,28 @@ pub struct Options {
     pub shared_hosts: bool,
     /// The namespace and the name of the Secret for hosts without a certificate of their own.
     pub default_certificate: Option<(String, String)>,
+    /// Whether `ssl-passthrough` has no effect, as without `--enable-ssl-passthrough` of ingress-nginx.
+    pub ignores_passthrough: bool,
+    /// The Secrets of other namespaces that `auth-tls-secret` can name. `None` for all, if a person approves the ReferenceGrants.
+    pub client_authorities: Option<Vec<ObjectKey>>,
+    /// Whether a Service that the input lacks does not exist.
+    pub has_all_services: bool,
+    /// The format level that the objects can need.
+    pub level: Level,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            gateway_class: api::ingress::GATEWAY_CLASS.into(),
+            shared_hosts: false,
+            default_certificate: None,
+            ignores_passthrough: false,
+            client_authorities: None,
+            has_all_services: false,
+            level: Level::MAX,
+        }
+    }
 }
 
 /// The result of [`convert`].
@@ -79,7 +104,7 @@ pub struct Conversion {
     pub samples: BTreeSet<Sample>,
 }
 
-/// Converts the Ingresses among `documents`. Its Services give the numbers of named ports. `config_map` is that of the controller.
+/// Converts the Ingresses among `documents`. Its Services give the numbers of named ports, and its ConfigMaps the [`header_maps`]. `config_map` is that of the controller.
 ///
 /// Cost: O(n log n) for n paths, and O(m²) for the m paths of one host.
 pub fn convert(
@@ -88,13 +113,15 @@ pub fn convert(
     options: &Options,
 ) -> Conversion {
     let mut findings = BTreeSet::new();
-    let config = Config::read(config_map, &mut findings);
+    let config = Config::read(config_map, documents, &mut findings);
     let services = Services::of_documents(documents);
     let mut ingresses = Vec::new();
     for document in documents.iter().filter(|document| is_ingress(document)) {
         let ingress = Ingress::read(document, None, &services, &mut findings);
         ingresses.extend(
-            ingress.map(|ingress| Annotated::read(ingress, &config, &services, &mut findings)),
+            ingress.map(|ingress| {
+                Annotated::read(ingress, &config, options, &services, &mut findings)
+            }),
         );
     }
     ingresses.sort_by(|a, b| a.ingress.seniority().cmp(&b.ingress.seniority()));

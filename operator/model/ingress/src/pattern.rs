@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use api::expression::Expression;
 
+use crate::escapes::for_encoded_paths;
 use crate::values::{Parsed, invalid};
 
 /// The longest value of a match in the Gateway API.
@@ -53,21 +54,9 @@ impl Pattern {
 
     /// `location ~ REGEX`, or `location ~* REGEX`.
     pub(crate) fn regex(regex: &str, ignores_case: bool) -> Parsed<Self> {
-        // nginx matches the decoded path, in which these characters have another spelling.
-        let has_escapes = regex.contains([' ', '"', '<', '>', '`', '%'])
-            || [r"\s", r"\\", r"\x", r"\{", r"\|"]
-                .iter()
-                .any(|escape| regex.contains(escape));
         let flags = if ignores_case { "(?i)" } else { "" };
-        let text = format!("{flags}{}", whole_value(regex)?);
-        if has_escapes || regex.contains(char::is_control) {
-            return Err(invalid(
-                regex,
-                "an expression without characters that URLs escape",
-            ));
-        }
         Ok(Self::Expression {
-            text,
+            text: format!("{flags}{}", whole_path(regex)?),
             start: literal_start(regex).to_owned(),
         })
     }
@@ -107,11 +96,36 @@ impl Pattern {
     }
 }
 
+/// As [`whole_value`], for a path with escapes.
+pub(crate) fn whole_path(regex: &str) -> Parsed<String> {
+    let whole = whole_value(regex)?;
+    match for_encoded_paths(regex) {
+        Some(encoded) => compared_whole(&encoded),
+        None if regex
+            .bytes()
+            .all(|byte| byte.is_ascii_graphic() && !b"\"<>`%".contains(&byte))
+            && ![r"\s", r"\\", r"\x", r"\{", r"\|"]
+                .iter()
+                .any(|escape| regex.contains(escape)) =>
+        {
+            Ok(whole)
+        }
+        None => Err(invalid(
+            regex,
+            r"an expression without \Q, or without characters that URLs escape",
+        )),
+    }
+}
+
 /// nginx searches a value for a match, and shards compare the whole value. The groups keep their numbers.
 pub(crate) fn whole_value(regex: &str) -> Parsed<String> {
-    if regex.len() > MATCH_BYTES_MAX / 2 {
-        return Err(invalid(regex, "an expression of at most 512 bytes"));
+    match regex.len() <= MATCH_BYTES_MAX / 2 {
+        true => compared_whole(regex),
+        false => Err(invalid(regex, "an expression of at most 512 bytes")),
     }
+}
+
+fn compared_whole(regex: &str) -> Parsed<String> {
     let whole = match regex.strip_prefix('^') {
         _ if has_alternatives(regex) => format!(".*?(?:{regex}).*"),
         Some(anchored) => format!("{anchored}.*"),

@@ -84,6 +84,9 @@ pub struct Served {
     blocked: BTreeSet<Site>,
     /// Whether the format level has no policies. Then all sites wait.
     is_level_too_low: bool,
+    /// The format level that the derived objects can need.
+    level: Level,
+    wanted_level: Option<Level>,
     /// Sites that the next update converts.
     outdated: BTreeSet<Site>,
 }
@@ -107,9 +110,26 @@ impl Served {
         self.parallel = Some(parallel);
     }
 
-    /// The ConfigMap that the source must read.
+    /// Sets the format level that the platform asks for. The level can fall only after no derived object needs it.
+    pub fn set_wanted_level(&mut self, level: Option<Level>) {
+        self.wanted_level = level;
+    }
+
+    /// The ConfigMap of ingress-nginx.
     pub fn config_map(&self) -> Option<&ObjectKey> {
         self.settings.config_map.as_ref()
+    }
+
+    /// All ConfigMaps that the source must read.
+    pub fn named_objects(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.config_map()
+            .into_iter()
+            .chain(self.config.header_maps())
+    }
+
+    /// Whether [`Served::named_objects`] has changed since the last call.
+    pub fn take_named_objects_changed(&mut self) -> bool {
+        std::mem::take(&mut self.config.has_new_names)
     }
 
     /// Brings the derived objects up to date, and adds the changed ones to `dirty`. Returns the Ingresses whose reports may have changed.
@@ -117,6 +137,10 @@ impl Served {
     /// Cost: O(paths of the changed hosts); for a Tenant, an IngressClass or the ConfigMap also O(Ingresses).
     pub fn update(&mut self, index: &mut Index, dirty: &mut Dirty) -> BTreeSet<ObjectKey> {
         let mut reported = self.apply_changed_inputs(index);
+        let level = self.wanted_level.unwrap_or(Level::MAX).min(index.level());
+        if std::mem::replace(&mut self.level, level) != level {
+            self.outdated.extend(self.sites.values().flatten().cloned());
+        }
         let (mut released, mut ports) = (Vec::new(), BTreeSet::new());
         for sites in Vec::from_iter(std::mem::take(&mut self.outdated)).chunks(SITES_PER_ROUND) {
             let results = self.derive_all(index, sites);
@@ -193,7 +217,10 @@ impl Served {
 
     /// A served Ingress, if this format level is too low for it.
     pub fn ingress_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.sites.keys().next().filter(|_| level < Level::POLICIES)
+        self.sites
+            .keys()
+            .next()
+            .filter(|_| level < self.level.min(Level::NGINX_HEADERS).max(Level::POLICIES))
     }
 
     /// Whether any site is not converted, because an input is missing.
@@ -241,7 +268,7 @@ impl Served {
                 Some(Kind::Service) => self.mark_readers(&Input::Service(key)),
                 Some(Kind::Gateway) => self.gateway_changed(index, &key),
                 _ => {
-                    reports_all |= self.config_map() == Some(&key);
+                    reports_all |= self.named_objects().any(|named| *named == key);
                     if self.config.update(&self.settings, index, &key) {
                         self.outdated.extend(self.sites.values().flatten().cloned());
                     }
@@ -362,6 +389,7 @@ impl Served {
         let context = Context {
             settings: &self.settings,
             config,
+            options: &self.settings.options(self.level),
             index,
             ingresses_by_site: &self.ingresses_by_site,
             successors: &self.successors,

@@ -4,14 +4,16 @@ mod canary;
 mod security;
 mod traffic;
 
+use api::Kind;
 use serde_json::Value;
 
 pub(crate) use self::canary::Canary;
 pub(crate) use self::security::{Authorizer, Security};
+use crate::Options;
 use crate::annotations::Annotations;
 use crate::catalogue::Scope;
 use crate::config::Config;
-use crate::finding::Findings;
+use crate::finding::{Findings, Verdict};
 use crate::ingress::{Ingress, Path};
 use crate::reply::Reply;
 use crate::services::Services;
@@ -56,8 +58,8 @@ pub(crate) struct HostSettings {
     pub(crate) redirects_www: bool,
     pub(crate) is_passthrough: bool,
     pub(crate) snippet: Option<Snippet>,
-    /// The Secret with the authorities of client certificates.
-    pub(crate) client_authority: Option<String>,
+    /// The namespace and the name of the Secret with the authorities of client certificates.
+    pub(crate) client_authority: Option<(String, String)>,
     pub(crate) forwards_certificate: bool,
 }
 
@@ -65,13 +67,14 @@ impl<'a> Annotated<'a> {
     pub(crate) fn read(
         ingress: Ingress<'a>,
         config: &Config,
+        options: &Options,
         services: &Services<'_>,
         findings: &mut Findings,
     ) -> Self {
         let mut annotations = Annotations::new(&ingress, &config.defaults, findings);
         Self {
             paths: PathSettings::read(&mut annotations, config, services),
-            host: HostSettings::read(&mut annotations),
+            host: HostSettings::read(&mut annotations, options),
             canary: Canary::read(&mut annotations),
             refused: annotations.refused,
             ingress,
@@ -84,6 +87,7 @@ impl<'a> Annotated<'a> {
         self.refused != Scope::Nothing
             || paths.security.restricts()
             || paths.reply.is_some()
+            || !paths.snippet.conditions.is_empty()
             || host.client_authority.is_some()
             || host.snippet.is_some()
     }
@@ -97,12 +101,7 @@ impl PathSettings {
     fn read(annotations: &mut Annotations<'_>, config: &Config, services: &Services<'_>) -> Self {
         let snippet =
             snippet(annotations, "configuration-snippet", Block::Location).unwrap_or_default();
-        let protocol = annotations.value("backend-protocol", |text| {
-            one_of(
-                &text.to_ascii_uppercase(),
-                &["HTTP", "HTTPS", "GRPC", "GRPCS"],
-            )
-        });
+        let protocol = backend_protocol(annotations);
         let temporal = redirect(annotations, "temporal-redirect", 302);
         let permanent = redirect(annotations, "permanent-redirect", 301);
         Self {
@@ -114,12 +113,13 @@ impl PathSettings {
             upstream_host: annotations.value("upstream-vhost", upstream_host).flatten(),
             is_grpc: matches!(protocol, Some("GRPC" | "GRPCS")),
             security: Security::read(annotations, &snippet),
-            snippet,
             traffic_policy: traffic::traffic_policy(annotations, config, services),
             backend_policy: traffic::backend_policy(
                 annotations,
                 matches!(protocol, Some("HTTPS" | "GRPCS")),
+                snippet.server_name.as_deref(),
             ),
+            snippet,
             session_persistence: traffic::session_persistence(annotations).unwrap_or_default(),
         }
     }
@@ -133,14 +133,22 @@ impl PathSettings {
 }
 
 impl HostSettings {
-    fn read(annotations: &mut Annotations<'_>) -> Self {
+    fn read(annotations: &mut Annotations<'_>, options: &Options) -> Self {
         let namespace = annotations.namespace();
         let verification = annotations.value("auth-tls-verify-client", |text| {
             one_of(text, &["on", "off"])
         });
         let authority = annotations.value("auth-tls-secret", |text| {
-            values::local_secret(text, namespace)
+            client_authority(text, namespace, options)
         });
+        let wants_passthrough = annotations.is_true("ssl-passthrough");
+        if wants_passthrough && options.ignores_passthrough {
+            annotations.report(
+                "ssl-passthrough",
+                Verdict::Ignored,
+                "the platform has switched it off",
+            );
+        }
         Self {
             uses_regex: annotations.is_true("use-regex"),
             app_root: annotations.value("app-root", app_root),
@@ -148,11 +156,40 @@ impl HostSettings {
                 .value("server-alias", aliases)
                 .unwrap_or_default(),
             redirects_www: annotations.is_true("from-to-www-redirect"),
-            is_passthrough: annotations.is_true("ssl-passthrough"),
+            is_passthrough: wants_passthrough && !options.ignores_passthrough,
             snippet: snippet(annotations, "server-snippet", Block::Server),
             client_authority: authority.filter(|_| verification != Some("off")),
             forwards_certificate: annotations.is_true("auth-tls-pass-certificate-to-upstream"),
         }
+    }
+}
+
+fn backend_protocol(annotations: &mut Annotations<'_>) -> Option<&'static str> {
+    const NAME: &str = "backend-protocol";
+    let text = annotations.value(NAME, |text| Ok(text.to_ascii_uppercase()))?;
+    let known = one_of(&text, &["HTTP", "HTTPS", "GRPC", "GRPCS"]);
+    match (&known, &*text) {
+        (Ok(_), _) => {}
+        (Err(error), "AUTO_HTTP" | "FCGI") => annotations.lose(NAME, error),
+        (Err(error), _) => annotations.report(
+            NAME,
+            Verdict::Omitted,
+            &format!("{error}. Backends get HTTP, as from ingress-nginx"),
+        ),
+    }
+    known.ok()
+}
+
+fn client_authority(text: &str, own: &str, options: &Options) -> Parsed<(String, String)> {
+    let (namespace, name) = text.split_once('/').unwrap_or((own, text));
+    let (namespace, name) = (values::object_name(namespace)?, values::object_name(name)?);
+    let is_listed = |listed: &Vec<_>| listed.contains(&Kind::Secret.object(&namespace, &name));
+    match namespace == own || options.client_authorities.as_ref().is_none_or(is_listed) {
+        true => Ok((namespace, name)),
+        false => Err(values::invalid(
+            text,
+            "a Secret in the namespace of the Ingress, or one in the value ingress.clientAuthorities of the chart",
+        )),
     }
 }
 

@@ -1,17 +1,25 @@
 //! The common directives of `configuration-snippet` and `server-snippet`. They are parsed, and never executed.
 
+mod condition;
+mod response;
 mod syntax;
 
+pub(crate) use self::condition::Condition;
+use self::response::AddedHeader;
+pub(crate) use self::response::ResponseHeaders;
 use self::syntax::Directive;
 use crate::headers::HeaderChanges;
 use crate::pattern::Pattern;
 use crate::reply::Reply;
+use crate::rewrite::{matches_all_paths, redirect_with};
 use crate::values::{self, Parsed, token};
 
 /// Directives that tune a part of nginx that shards do not have.
 const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
     proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
-    proxy_pass_header";
+    proxy_pass_header etag";
+/// Directives of the block `http` that only define what others use.
+const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone limit_conn_zone lua_shared_dict upstream split_clients";
 /// ingress-nginx writes these directives into each location, so they have no effect in a server.
 const SET_BY_LOCATIONS: [&str; 4] = [
     "client_max_body_size",
@@ -56,13 +64,20 @@ pub(crate) struct Snippet {
     pub(crate) user_header: Option<String>,
     /// `proxy_hide_header`.
     hidden: HeaderChanges,
-    /// `more_set_headers`, `more_clear_headers` and `expires`.
+    /// `more_set_headers` and `more_clear_headers`.
     replaced: HeaderChanges,
-    /// `add_header`.
-    added: HeaderChanges,
+    /// `Cache-Control` from `expires`; empty for `off`.
+    expires: Option<String>,
+    added: Vec<AddedHeader>,
+    /// `proxy_ssl_name`.
+    pub(crate) server_name: Option<String>,
     /// The first `return`.
     pub(crate) reply: Option<Reply>,
-    pub(crate) locations: Vec<(Pattern, Reply)>,
+    /// The blocks `if` for a method or a header. Like those of the next two fields, each has a reply.
+    pub(crate) conditions: Vec<(Condition, Snippet)>,
+    /// The blocks `if` for a path, and the redirects of `rewrite`. They win over all locations.
+    pub(crate) early_locations: Vec<(Pattern, Snippet)>,
+    pub(crate) locations: Vec<(Pattern, Snippet)>,
     /// Why directives have no effect.
     pub(crate) losses: Vec<String>,
 }
@@ -91,6 +106,14 @@ impl Snippet {
                 {
                     Err("move it to configuration-snippet".into())
                 }
+                (["if", test @ ..], Some(body)) => snippet.add_condition(test, body, within),
+                (["rewrite", regex, target, flags @ ..], None) => {
+                    snippet.add_rewrite(regex, target, flags, within)
+                }
+                (["proxy_ssl_server_name", "on"], None) => Ok(()),
+                (["proxy_ssl_name", name], None) if within == Block::Location => {
+                    values::object_name(name).map(|name| snippet.server_name = Some(name))
+                }
                 (words, None) => snippet.apply(words),
                 _ => Err(unsupported()),
             };
@@ -101,37 +124,73 @@ impl Snippet {
         Ok(snippet)
     }
 
-    /// The changes of a response in a location with this snippet. nginx inherits `add_header` only if the location has none.
-    pub(crate) fn response_headers(&self, server: &Self) -> HeaderChanges {
-        let added = if self.added.is_empty() {
-            &server.added
-        } else {
-            &self.added
-        };
-        let mut all = server.hidden.clone();
-        for changes in [&self.hidden, &server.replaced, &self.replaced, added] {
-            all.extend(changes);
+    /// A block that only answers.
+    pub(crate) fn replying(reply: Reply) -> Self {
+        Self {
+            reply: Some(reply),
+            ..Self::default()
         }
-        all
+    }
+
+    /// Whether `block` is the body of one of its locations.
+    pub(crate) fn contains(&self, block: &Self) -> bool {
+        let mut locations = self.early_locations.iter().chain(&self.locations);
+        locations.any(|(_, own)| std::ptr::eq(own, block))
+    }
+
+    /// Fails unless a snippet for the block `http` has no effect by itself.
+    pub(crate) fn check_definitions(text: &str) -> Parsed<()> {
+        let is_known = |name: &str| {
+            DEFINITIONS
+                .split(' ')
+                .chain(UNNEEDED.split(' '))
+                .any(|one| one == name)
+        };
+        let directives = syntax::parse(text)?;
+        let unknown = directives
+            .iter()
+            .map(|directive| directive.words()[0])
+            .find(|name| !is_known(name));
+        unknown.map_or(Ok(()), |name| Err(format!("{name}: {}", unsupported())))
+    }
+
+    /// Sets a header of requests, as `proxy_set_header`.
+    pub(crate) fn set_request_header(&mut self, name: &str, value: &str) -> Parsed<()> {
+        if !is_sent_by_shards(name, value) {
+            let name = header_name(name)?;
+            // If the value is lost, the backend must not get that of the client.
+            self.request.remove(&name);
+            self.request.set(&name, &header_value(value)?);
+        }
+        Ok(())
+    }
+
+    /// Sets a header of responses, as `more_set_headers`.
+    pub(crate) fn set_response_header(&mut self, name: &str, value: &str) -> Parsed<()> {
+        self.replaced
+            .set(&header_name(name)?, &header_value(value)?);
+        Ok(())
     }
 
     fn apply(&mut self, words: &[&str]) -> Parsed<()> {
         match words {
             [name, ..] if UNNEEDED.split(' ').any(|one| one == *name) => {}
-            ["proxy_set_header", name, value] if is_sent_by_shards(name, value) => {}
             ["proxy_set_header", name, "$remote_user"] if self.user_header.is_none() => {
                 self.user_header = Some(header_name(name)?);
             }
-            ["proxy_set_header", name, value] => {
-                self.request.set(&header_name(name)?, &header_value(value)?);
-            }
+            ["proxy_set_header", name, value] => self.set_request_header(name, value)?,
             ["proxy_hide_header", name] => self.hidden.remove(&header_name(name)?),
-            ["add_header", _, ""] | ["add_header", _, "", "always"] | ["expires", "off"] => {}
-            ["add_header", name, value] | ["add_header", name, value, "always"] => {
-                if name.eq_ignore_ascii_case("set-cookie") && self.added.contains("set-cookie") {
+            ["add_header", _, ""] | ["add_header", _, "", "always"] => {}
+            ["add_header", name, value, flag @ ..] if matches!(flag, [] | ["always"]) => {
+                let name = header_name(name)?.to_ascii_lowercase();
+                if name == "set-cookie" && self.added.iter().any(|earlier| earlier.name == name) {
                     return Err("only one Set-Cookie is supported".into());
                 }
-                self.added.add(&header_name(name)?, &header_value(value)?);
+                self.added.push(AddedHeader {
+                    name,
+                    value: header_value(value)?,
+                    is_for_errors: !flag.is_empty(),
+                });
             }
             [_, arguments @ ..]
                 if arguments
@@ -144,7 +203,8 @@ impl Snippet {
             ["more_set_input_headers", lines @ ..] => set_all(&mut self.input, lines)?,
             ["more_clear_headers", names @ ..] => remove_all(&mut self.replaced, names)?,
             ["more_clear_input_headers", names @ ..] => remove_all(&mut self.input, names)?,
-            ["expires", time] => self.replaced.set("cache-control", &cache_control(time)?),
+            ["expires", "off"] => self.expires = Some(String::new()),
+            ["expires", time] => self.expires = Some(cache_control(time)?),
             ["return", arguments @ ..] => drop(self.reply.get_or_insert(returned(arguments)?)),
             _ => return Err(unsupported()),
         }
@@ -160,26 +220,90 @@ impl Snippet {
             ["^~", path] | [path] => Pattern::start(path),
             _ => Err(unsupported()),
         }?;
-        let (mut returns, mut denial) = (None, None);
+        self.locations.push((pattern, Self::of_block(body)?));
+        Ok(())
+    }
+
+    fn add_condition(&mut self, test: &[&str], body: &[Directive], within: Block) -> Parsed<()> {
+        let (test, block) = (condition::parse(test)?, Self::of_block(body)?);
+        match test {
+            // nginx has answered already.
+            _ if self.reply.is_some() => {}
+            condition::Test::Request(condition) => self.conditions.push((condition, block)),
+            condition::Test::Path(pattern) if within == Block::Server => {
+                self.early_locations.push((pattern, block));
+            }
+            condition::Test::Path(_) => {
+                return Err("move a condition on $uri to server-snippet".into());
+            }
+        }
+        Ok(())
+    }
+
+    fn add_rewrite(
+        &mut self,
+        regex: &str,
+        target: &str,
+        flags: &[&str],
+        within: Block,
+    ) -> Parsed<()> {
+        let status = match flags {
+            ["permanent"] => 301,
+            ["redirect"] => 302,
+            [] | ["last" | "break"] if target.contains("://") => 302,
+            _ => return Err("only redirects are supported; use rewrite-target".into()),
+        };
+        let reply = redirect_with(status, regex, target).ok_or_else(|| {
+            values::invalid(target, "a constant URL, or a host with the whole path")
+        })?;
+        match within {
+            _ if self.reply.is_some() => {}
+            _ if matches_all_paths(regex) => self.reply = Some(reply),
+            Block::Server => self
+                .early_locations
+                .push((Pattern::regex(regex, false)?, Self::replying(reply))),
+            Block::Location => return Err("move a redirect of some paths to server-snippet".into()),
+        }
+        Ok(())
+    }
+
+    /// The body of `location` or `if`. It must answer its requests.
+    fn of_block(body: &[Directive]) -> Parsed<Self> {
+        let (mut block, mut denial) = (Self::default(), None);
         for directive in body {
             match &directive.words()[..] {
                 ["deny", "all"] => denial = Some(Reply::text(403, None)),
-                ["return", arguments @ ..] => drop(returns.get_or_insert(returned(arguments)?)),
-                ["access_log" | "log_not_found", ..] | ["default_type", "text/plain"] => {}
+                ["default_type", name] => block.set_response_header("content-type", name)?,
+                // It would follow the default type.
+                ["add_header", name, value, ..] if name.eq_ignore_ascii_case("content-type") => {
+                    block.set_response_header(name, value)?;
+                }
+                ["rewrite", regex, target, flags @ ..] => {
+                    block.add_rewrite(regex, target, flags, Block::Location)?;
+                }
+                // Shards frame the response.
+                ["add_header", name, ..] if name.eq_ignore_ascii_case("content-length") => {}
+                words @ [
+                    "return" | "add_header" | "more_set_headers" | "expires" | "access_log"
+                    | "log_not_found",
+                    ..,
+                ] => block.apply(words)?,
                 words => {
                     return Err(format!(
-                        "{}: a location can have only `deny all` and `return`",
+                        "{}: a block can have only `deny all`, `return`, redirects and response headers",
                         words[0]
                     ));
                 }
             }
         }
         // nginx runs `return` before it checks the access.
-        let reply = returns
-            .or(denial)
-            .ok_or("it needs `deny all` or `return`")?;
-        self.locations.push((pattern, reply));
-        Ok(())
+        block.reply = Some(
+            block
+                .reply
+                .or(denial)
+                .ok_or("it needs `deny all` or `return`")?,
+        );
+        Ok(block)
     }
 }
 

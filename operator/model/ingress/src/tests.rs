@@ -46,7 +46,7 @@ fn check_with(
     let options = Options {
         gateway_class: "ours".into(),
         shared_hosts,
-        default_certificate: None,
+        ..Options::default()
     };
     let conversion = convert(documents, config_map, &options);
     for Generated { document, .. } in conversion.objects.iter().chain(&conversion.grants) {
@@ -150,7 +150,10 @@ fn an_invalid_restriction_keeps_its_path_from_other_rules() {
         json!({"auth-url": "https://b.test/oauth2/auth"}),
         json!({"auth-url": "http://login.a.svc/check?for=$host"}),
         json!({"auth-url": "http://login.a.svc/a b"}),
-        json!({"auth-url": "http://login.a.svc/", "auth-tls-secret": "clients"}),
+        json!({"configuration-snippet": "if ($http_x_role != staff) { return 403; }"}),
+        json!({"configuration-snippet": "if ($http_x_role ~ ^$) { return 403; }"}),
+        json!({"configuration-snippet": "if ($http_x_forwarded_for ~ ^10) { return 403; }"}),
+        json!({"configuration-snippet": "if ($uri ~ secret) { return 403; }"}),
         json!({"satisfy": "Any"}),
         json!({"limit-rps": 5}),
         json!({"limit-rps": "4000000000"}),
@@ -264,9 +267,9 @@ fn the_config_map_has_defaults_and_restrictions() {
     assert_eq!(Vec::from_iter(sizes), ["8Mi"]);
     assert_eq!(conversion.grants[0].document.namespace, "sso");
 
-    let mut blocking = config_map(&json!({"block-user-agents": "scanner"}));
+    let mut blocking = config_map(&json!({"plugins": "scanner"}));
     assert_eq!(check_with(&documents, Some(&blocking), false).served(), "");
-    blocking.object["metadata"]["annotations"][IGNORE] = json!("block-user-agents");
+    blocking.object["metadata"]["annotations"][IGNORE] = json!("plugins");
     assert_eq!(
         check_with(&documents, Some(&blocking), false).served(),
         "default own"
@@ -416,6 +419,128 @@ fn error_pages_can_leave_the_errors_of_the_backend() {
         ]);
         assert_eq!(
             conversion.specs("TrafficPolicy")[0]["errorPages"][0]["from"],
+            expected
+        );
+    }
+}
+
+#[test]
+fn below_level_4_no_object_needs_it_and_no_header_can_be_forged() {
+    let annotations = json!({"auth-tls-secret": "clients", "configuration-snippet": "expires 1h;"});
+    let mut documents = vec![
+        ingress("a/shop", "a.test/", &annotations),
+        ingress(
+            "a/next",
+            "a.test/",
+            &json!({"canary": "true", "canary-by-header": "Beta"}),
+        ),
+    ];
+    let options = Options {
+        level: Level::POLICIES,
+        ..Options::default()
+    };
+    let conversion = convert(&documents, None, &options);
+    assert!(
+        conversion
+            .objects
+            .iter()
+            .all(|one| one.decode().unwrap().level() <= Level::POLICIES)
+    );
+    assert!(
+        conversion
+            .rules()
+            .all(|rule| rule["filters"].to_string().contains("ssl-client-verify"))
+    );
+    documents.push(ingress(
+        "a/admin",
+        "a.test/admin",
+        &json!({"auth-url": "http://login.a.svc/"}),
+    ));
+    assert_eq!(convert(&documents, None, &options).served(), "next shop");
+    assert_eq!(check(&documents).served(), "admin next shop");
+}
+
+#[test]
+fn the_platform_decides_about_passthrough_and_the_authorities_of_other_namespaces() {
+    let documents = [
+        ingress(
+            "a/mutual",
+            "a.test/",
+            &json!({"auth-tls-secret": "ca/clients"}),
+        ),
+        ingress(
+            "a/passed",
+            "b.test/path",
+            &json!({"ssl-passthrough": "true"}),
+        ),
+    ];
+    let served = |listed: &str, ignores_passthrough| {
+        let client_authorities = Some(vec![api::Kind::Secret.object("ca", listed)]);
+        convert(
+            &documents,
+            None,
+            &Options {
+                client_authorities,
+                ignores_passthrough,
+                ..Options::default()
+            },
+        )
+        .served()
+    };
+    assert_eq!(
+        [served("others", false), served("clients", true)],
+        ["", "mutual passed"]
+    );
+}
+
+#[test]
+fn a_refused_host_still_answers_the_challenge_for_its_certificate() {
+    let conversion = check(&[
+        ingress(
+            "a/shop",
+            "a.test/",
+            &json!({"server-snippet": "allow 10.0.0.0/8; deny all;"}),
+        ),
+        ingress(
+            "a/solver",
+            "a.test/.well-known/acme-challenge/t0-k_n",
+            &json!({}),
+        ),
+        ingress("a/wide", "a.test/.well-known/acme-challenge/", &json!({})),
+    ]);
+    assert_eq!(conversion.served(), "solver");
+}
+
+#[test]
+fn values_that_ingress_nginx_skips_cause_no_outage() {
+    let annotations = json!({"backend-protocol": "HTTP |", "enable-cors": "true", "cors-allow-origin": "a.test, https://b.test"});
+    let conversion = beside_others(&annotations);
+    assert_eq!(conversion.served(), "admin open other");
+    assert_eq!(
+        conversion.specs("SecurityPolicy")[0]["cors"]["allowOrigins"],
+        json!(["https://b.test"])
+    );
+    assert_eq!(
+        ["backend-protocol", "cors-allow-origin"].map(|name| conversion.verdict(name)),
+        [Some(Verdict::Omitted); 2]
+    );
+}
+
+#[test]
+fn a_host_that_no_tls_entry_lists_gets_all_certificates() {
+    for (hosts, expected) in [
+        (json!(["other.test"]), "first second"),
+        (json!([]), "first second"),
+        (json!(["a.test"]), "first"),
+    ] {
+        let mut shop = ingress("a/shop", "a.test/", &json!({}));
+        shop.object["spec"]["tls"] = json!([{"hosts": hosts, "secretName": "first"}, {"hosts": hosts, "secretName": "second"}]);
+        let conversion = check(&[shop]);
+        let references = services::items(
+            &conversion.specs("Gateway")[0]["listeners"][1]["tls"]["certificateRefs"],
+        );
+        assert_eq!(
+            Vec::from_iter(references.iter().map(|one| one["name"].as_str().unwrap())).join(" "),
             expected
         );
     }

@@ -2,6 +2,7 @@
 
 mod key;
 mod pem;
+mod revocation;
 
 mod hosts;
 
@@ -141,6 +142,8 @@ pub const TRUSTED_MAX: usize = 500;
 pub struct TrustedCertificates {
     /// At least one certificate, DER.
     pub certificates: Vec<Vec<u8>>,
+    /// The lists of `ca.crl`, if the object has that key.
+    pub revoked: Option<Vec<api_snapshot::facts::Revoked>>,
     /// A message about the blocks that are left out, if there are any.
     pub skipped: Option<String>,
 }
@@ -149,8 +152,11 @@ pub struct TrustedCertificates {
 /// reduce the trust.
 ///
 /// # Errors
-/// No certificate is usable, or more than [`TRUSTED_MAX`] are.
-pub fn trusted_certificates(text: &[u8]) -> Result<TrustedCertificates, String> {
+/// No certificate is usable, more than [`TRUSTED_MAX`] are, or the revocation `lists` are damaged.
+pub fn trusted_certificates(
+    text: &[u8],
+    lists: Option<&[u8]>,
+) -> Result<TrustedCertificates, String> {
     let (mut certificates, mut errors) = (Vec::new(), Vec::new());
     for (position, read) in (1..).zip(pem::each_certificate(text)) {
         match read.and_then(|certificate| trust_anchor(certificate, position)) {
@@ -163,6 +169,7 @@ pub fn trusted_certificates(text: &[u8]) -> Result<TrustedCertificates, String> 
         (count, _) if count > TRUSTED_MAX => Err(format!("ca.crt has {count} certificates; the maximum is {TRUSTED_MAX}")),
         (count, first) => Ok(TrustedCertificates {
             certificates,
+            revoked: lists.map(revocation::revoked).transpose()?,
             skipped: first.map(|error| {
                 let all = count + errors.len();
                 format!("only {count} of {all} certificates in ca.crt can be used ({error}); replace or remove the others")
@@ -265,7 +272,10 @@ mod tests {
         };
         let (valid, other) = (made(), made().pem());
         let pem = valid.pem();
-        assert_eq!(trusted_certificates(pem.as_bytes()).unwrap().skipped, None);
+        assert_eq!(
+            trusted_certificates(pem.as_bytes(), None).unwrap().skipped,
+            None
+        );
         for damaged in [
             other[1..].to_owned(),
             other[..100].to_owned(),
@@ -276,11 +286,11 @@ mod tests {
             other.replace("CERTIFICATE", "PKCS7"),
         ] {
             assert!(
-                trusted_certificates(damaged.as_bytes()).is_err(),
+                trusted_certificates(damaged.as_bytes(), None).is_err(),
                 "{damaged}"
             );
             for file in [format!("{pem}{damaged}"), format!("{damaged}{pem}")] {
-                let read = trusted_certificates(file.as_bytes()).unwrap();
+                let read = trusted_certificates(file.as_bytes(), None).unwrap();
                 assert_eq!(read.certificates, [valid.der().to_vec()], "{file}");
                 assert!(read.skipped.unwrap().starts_with("only 1 of 2 "), "{file}");
             }

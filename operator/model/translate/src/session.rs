@@ -1,10 +1,11 @@
 //! Session persistence of rules, XBackends and XBackendTrafficPolicies (GEP-1619).
 
 use api::BackendKey;
+use api::ingress::SHARED_SESSIONS_LABEL;
 use api_snapshot::config::{Filter, SessionCookie, SessionPersistence};
 use http::HeaderName;
-use operator_index::Index;
-use operator_objects::spec::{self, Meta};
+use operator_index::{Index, ServiceKey};
+use operator_objects::spec::{self, BackendRef, HttpBackendRef, Meta};
 
 use crate::backend_policy::xbackend_traffic_policy;
 use crate::problem::Problem;
@@ -24,16 +25,39 @@ const RESERVED_HEADERS: [&str; 9] = [
 
 /// The filter of a rule. `rule` is its name, or its field path if it has none. So the sessions of an unnamed rule end when it moves.
 pub(crate) fn of_rule(
+    view: &Index,
     route: &Meta,
     rule: &str,
+    backends: &[HttpBackendRef],
     session: &spec::SessionPersistence,
 ) -> Result<Filter, Problem> {
-    check(session).map(|()| {
-        filter(
-            session,
-            SessionPersistence::derive_key(&route.uid, &(&route.name, rule)),
-        )
-    })
+    check(session)?;
+    let is_shared = route
+        .labels
+        .get(SHARED_SESSIONS_LABEL)
+        .is_some_and(|value| value == "true");
+    // With the key of another namespace, a tenant could issue its tokens.
+    let is_local = |first: &&BackendRef| {
+        first
+            .namespace
+            .as_ref()
+            .is_none_or(|other| **other == *route.namespace)
+    };
+    let first = backends
+        .first()
+        .map(|first| &first.backend_ref)
+        .filter(is_local);
+    let service = first
+        .filter(|_| is_shared)
+        .and_then(|first| view.service(&ServiceKey::new(&route.namespace, &first.name)));
+    let key = match service {
+        Some(service) => SessionPersistence::derive_key(
+            &service.meta.uid,
+            &(SHARED_SESSIONS_LABEL, &service.meta.name),
+        ),
+        None => SessionPersistence::derive_key(&route.uid, &(&route.name, rule)),
+    };
+    Ok(filter(session, key))
 }
 
 /// The filter of a backend. The field of an XBackend has precedence over a policy. The status of each reports its mistakes.

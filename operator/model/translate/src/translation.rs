@@ -113,6 +113,8 @@ pub struct Translation {
     with_host_owners: BTreeSet<ObjectKey>,
     /// The hosts of Ingresses whose wildcards can match reserved names.
     wide_ingress_hosts: BTreeSet<GatewayKey>,
+    /// The format level at the last update.
+    level: api_snapshot::Level,
     panics_on: Option<ObjectKey>,
 }
 
@@ -305,6 +307,12 @@ impl Translation {
             self.update_policy(view, key, &mut update);
         }
         self.named_objects_changed |= self.trust_bundles.has_pending();
+        // A bundle has its revocation lists only at some levels.
+        if std::mem::replace(&mut self.level, view.level()) != view.level() {
+            dirty
+                .trust_bundles
+                .extend(self.trust_bundles.iter().map(|(key, _)| key.clone()));
+        }
         for key in &dirty.trust_bundles {
             self.trust_bundles.refresh(key);
         }

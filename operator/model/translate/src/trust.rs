@@ -2,6 +2,7 @@
 
 use api::condition::reasons;
 use api::{CertificateKey, Kind, TrustBundleKey, TrustBundleKind};
+use api_snapshot::Level;
 use api_snapshot::facts::TrustBundle;
 use operator_index::Index;
 use operator_objects::certificate::TrustedCertificates;
@@ -76,7 +77,10 @@ pub(crate) fn resolve_trust(
             match certificates(view, &key) {
                 Ok(trusted) => {
                     resolved.can_trust = true;
-                    let skipped = trusted.skipped.iter();
+                    let is_unenforced =
+                        trusted.revoked.is_some() && view.level() < Level::REVOCATION;
+                    let unenforced = is_unenforced.then_some("ca.crl has no effect below format level 4; ask the platform team to finish the upgrade");
+                    let skipped = trusted.skipped.as_deref().into_iter().chain(unenforced);
                     resolved
                         .partial
                         .extend(skipped.map(|message| problem(format!("{key}: {message}"))));
@@ -93,11 +97,15 @@ pub(crate) fn resolve_trust(
 
 /// The certificates in an object. Without valid ones, the bundle is empty. `None` if the object has not been read yet.
 pub(crate) fn trust_bundle(view: &Index, key: &TrustBundleKey) -> Option<TrustBundle> {
-    (!view.is_unread(&key.object())).then(|| TrustBundle {
-        certificates: certificates(view, key)
-            .map(|trusted| trusted.certificates.clone())
-            .unwrap_or_default(),
-    })
+    let bundle = |trusted: &TrustedCertificates| TrustBundle {
+        certificates: trusted.certificates.clone(),
+        revoked: trusted
+            .revoked
+            .clone()
+            .filter(|_| view.level() >= Level::REVOCATION),
+    };
+    (!view.is_unread(&key.object()))
+        .then(|| certificates(view, key).map(bundle).unwrap_or_default())
 }
 
 fn certificates<'v>(

@@ -237,8 +237,8 @@ impl Versions {
     /// Whether committed entries stay because of an unreadable object, and a change of `object` can end this. Then call
     /// [`Versions::review_all`]: translate never knew these entries, so it does not report their removal.
     pub fn keeps_because_of(&self, object: &ObjectKey) -> bool {
-        let is_of_ingresses =
-            object.group == api::ingress::GROUP || self.ingresses.config_map() == Some(object);
+        let is_of_ingresses = object.group == api::ingress::GROUP
+            || self.ingresses.named_objects().any(|named| named == object);
         self.last_good.depends_on(object) || is_of_ingresses && self.ingresses.has_waiting()
     }
 

@@ -88,7 +88,7 @@ impl Versions {
     /// The Secrets and ConfigMaps that a source of single objects must read. Cost: O(references).
     pub fn named_objects(&self) -> BTreeSet<ObjectKey> {
         let mut named = self.translation.named_objects();
-        named.extend(self.ingresses.config_map().cloned());
+        named.extend(self.ingresses.named_objects().cloned());
         named
     }
 
@@ -162,6 +162,14 @@ impl Versions {
     ) -> Translated {
         dirty.merge(std::mem::take(&mut self.outdated));
         self.reset_held_fallbacks();
+        let pool = self
+            .translation
+            .settings()
+            .pool
+            .as_ref()
+            .and_then(|key| self.index.pool(key));
+        let wanted = pool.and_then(|pool| u32::try_from(pool.spec["formatLevel"].as_u64()?).ok());
+        self.ingresses.set_wanted_level(wanted.map(Level));
         let ingresses = self.ingresses.update(&mut self.index, &mut dirty);
         for policy in &dirty.policies {
             self.specs.store_former_targets(&self.index, policy);
@@ -186,7 +194,7 @@ impl Versions {
 
     /// Whether the objects may refer to other Secrets and ConfigMaps than at the last call.
     pub fn take_named_objects_changed(&mut self) -> bool {
-        self.translation.take_named_objects_changed()
+        self.translation.take_named_objects_changed() | self.ingresses.take_named_objects_changed()
     }
 
     /// See [`Translation::take_added_secrets`].

@@ -174,6 +174,26 @@ fn value(field: &ClientField) -> String {
                 dots.unwrap_or_default()
             )
         }
+        ClientField::IngressNginx(headers) => {
+            let options = [
+                (
+                    !headers.allows_underscores,
+                    ", drops names with an underscore",
+                ),
+                (
+                    headers.trusts_only_address,
+                    ", trusts a proxy only for the client IP",
+                ),
+                (headers.certificate.is_some(), ", sets ssl-client-*"),
+            ];
+            let set = options
+                .into_iter()
+                .filter_map(|(is_set, text)| is_set.then_some(text));
+            format!(
+                "adds the headers of ingress-nginx{}",
+                String::from_iter(set)
+            )
+        }
         ClientField::Alpn(names) => names.join(", "),
         ClientField::EarlyHints(EarlyHints::All) => "All".into(),
         ClientField::EarlyHints(EarlyHints::Http2) => "HTTP2".into(),

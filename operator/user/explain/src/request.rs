@@ -125,7 +125,11 @@ impl<'a> Request<'a> {
             .get("x-request-id")
             .filter(|_| is_trusted)
             .map(|id| id.to_owned());
+        policy.inspect(|policy| policy.keep_original_headers(&mut parts.headers));
         headers::sanitize_request(&mut parts, found, &forwarded, &authority);
+        policy.inspect(|policy| {
+            policy.add_nginx_headers(&mut parts.headers, forwarded.is_https, None);
+        });
         let added = policy.map(|policy| policy.headers).unwrap_or_default();
         if added.request_id {
             parts

@@ -227,6 +227,9 @@ fn filter_text(filter: &CompiledFilter) -> String {
     match filter {
         CompiledFilter::RequestHeaders(ops) => format!("request headers: {}", header_text(ops)),
         CompiledFilter::ResponseHeaders(ops) => format!("response headers: {}", header_text(ops)),
+        CompiledFilter::SuccessHeaders(ops) => {
+            format!("response headers, except for errors: {}", header_text(ops))
+        }
         CompiledFilter::Redirect(to) => {
             let parts = [
                 to.scheme.as_ref().map(|scheme| format!("scheme {scheme}")),

@@ -1,8 +1,11 @@
 //! Ingresses, and their output of `shardway migrate`, are served on a shared address and get real requests.
 
 mod annotations;
+mod client_certificates;
+mod nginx;
 mod paths;
 mod served;
+mod snippets;
 
 use std::fs;
 use std::process::Command;
@@ -34,6 +37,14 @@ fn full_name(host: &str) -> String {
 
 fn service(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "apps", "name": name}, "spec": {"ports": [{"name": "web", "port": 80}]}})
+}
+
+fn secret(name: &str, type_: &str, data: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "apps", "name": name}, "type": type_, "stringData": data})
+}
+
+fn config_map(name: &str, data: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "apps", "name": name}, "data": data})
 }
 
 /// Which objects the operator gets.

@@ -12,12 +12,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use http::HeaderValue;
 use tokio::task::AbortHandle;
 
 use super::seat::{NoSeat, Seat};
 use super::{Socket, Worker};
 use crate::cause::ConnectionCause;
+use crate::client_certificates::ForwardedChain;
 use crate::config::ForwardConfig;
 use crate::gateway::Gateway;
 use crate::guests::Guest;
@@ -57,7 +57,7 @@ pub(crate) struct ConnectionState {
     /// Set if the port has a ClientPolicy.
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
     /// The validated chain of the client, leaf first, if a ClientPolicy forwards it.
-    pub(crate) certificates: OnceCell<Box<[HeaderValue]>>,
+    pub(crate) certificates: OnceCell<Box<ForwardedChain>>,
     /// The name in the validated certificate of the client, for authorizers.
     pub(crate) principal: OnceCell<Box<str>>,
     /// HTTP/2 bodies from the client and for it. Their data counts for this connection when memory is short.

@@ -1,5 +1,6 @@
-//! The certificates of one `ca.crt`.
+//! The certificates of one `ca.crt`, and the revoked ones of its `ca.crl`.
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ pub(crate) struct Authorities {
     pub(crate) issuers: Vec<Issuer>,
     /// The SHA-256 hash of each certificate.
     hashes: Vec<[u8; SHA256_OUTPUT_LEN]>,
+    /// Serial numbers, by the name of their issuer.
+    revoked: HashMap<Vec<u8>, HashSet<Vec<u8>>>,
 }
 
 /// A trusted certificate, with the fields that a [`TrustAnchor`] lacks.
@@ -34,13 +37,32 @@ pub(crate) struct Validity {
 
 impl Authorities {
     pub(super) fn parse(bundle: &TrustBundle) -> Self {
-        let certificates = || bundle.certificates.iter();
-        Self {
-            issuers: certificates()
-                .filter_map(|der| Issuer::parse(der))
-                .collect(),
-            hashes: certificates().map(|der| hash(der)).collect(),
+        let mut authorities = Self {
+            issuers: Vec::new(),
+            hashes: Vec::new(),
+            revoked: HashMap::new(),
+        };
+        for list in bundle.revoked.iter().flatten() {
+            let serials = authorities.revoked.entry(list.issuer.clone()).or_default();
+            serials.extend(list.serials.iter().cloned());
         }
+        for der in &bundle.certificates {
+            // A peer need not send an intermediate that is trusted itself.
+            if !authorities.revokes(der) {
+                authorities.issuers.extend(Issuer::parse(der));
+                authorities.hashes.push(hash(der));
+            }
+        }
+        authorities
+    }
+
+    /// Whether a revocation list has this certificate. One that cannot be parsed could be in it.
+    pub(crate) fn revokes(&self, certificate: &[u8]) -> bool {
+        !self.revoked.is_empty()
+            && x509_parser::parse_x509_certificate(certificate).map_or(true, |(_, parsed)| {
+                let serials = self.revoked.get(parsed.issuer().as_raw());
+                serials.is_some_and(|serials| serials.contains(parsed.raw_serial()))
+            })
     }
 
     /// Whether one of these objects contains exactly this certificate.

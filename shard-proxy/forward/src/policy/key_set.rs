@@ -25,6 +25,10 @@ struct Key {
 /// What a token must satisfy beside its signature.
 pub(crate) struct Expected<'a> {
     pub(crate) issuer: &'a str,
+    /// See [`names_issuer`].
+    pub(crate) tenants: Option<&'a [String]>,
+    /// False for a signed response of the UserInfo endpoint.
+    pub(crate) needs_expiry: bool,
     /// Empty if `aud` is not checked.
     pub(crate) audiences: &'a [String],
     /// Empty for all with a public key.
@@ -108,14 +112,14 @@ impl KeySet {
     }
 }
 
-/// The claim `iss` of a token that is not verified yet. It only selects the keys.
-pub(crate) fn unverified_issuer(token: &[u8]) -> Option<Value> {
+/// The claims of a token that is not verified yet, if it has an issuer. They only select the keys.
+pub(crate) fn unverified_claims(token: &[u8]) -> Option<Value> {
     let claims: Value = dangerous::insecure_decode_claims(token).ok()?;
-    claims.get("iss").cloned()
+    claims.get("iss").is_some().then_some(claims)
 }
 
 fn check_claims(claims: &Value, expected: &Expected<'_>, now: u64) -> Result<u64, &'static str> {
-    if !names_issuer(&claims["iss"], expected.issuer) {
+    if !names_issuer(claims, expected.issuer, expected.tenants) {
         return Err("the issuer is wrong");
     }
     let is_expected = |audience: &Value| expected.audiences.iter().any(|own| audience == own);
@@ -129,6 +133,7 @@ fn check_claims(claims: &Value, expected: &Expected<'_>, now: u64) -> Result<u64
     // A NumericDate can have a fraction.
     let time = |name: &str| claims[name].as_f64().map(|seconds| seconds as u64);
     let until = time("exp")
+        .or((!expected.needs_expiry).then_some(u64::MAX))
         .ok_or("the token has no exp")?
         .saturating_add(expected.skew_secs);
     if now >= until {
@@ -151,6 +156,8 @@ mod tests {
     fn the_skew_applies_in_both_directions() {
         let expected = Expected {
             issuer: "a",
+            tenants: None,
+            needs_expiry: true,
             audiences: &[],
             algorithms: &[],
             skew_secs: 60,

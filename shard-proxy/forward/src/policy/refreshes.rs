@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use api::TenantId;
 use parking_lot::Mutex;
+use shard_proxy_table::step::SessionClaims;
 use tokio::sync::watch;
 
 use crate::quota::{Quota, QuotaPart};
@@ -22,7 +23,7 @@ const BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Memory of an entry without its tokens.
 const ENTRY_BYTES: usize = 600;
 
-/// The tokens of a session with `forwardAccessToken`.
+/// The tokens of a session.
 pub(crate) struct Tokens {
     pub(crate) access: String,
     pub(crate) refresh: Option<String>,
@@ -44,7 +45,8 @@ impl Tokens {
 /// The result of a refresh.
 #[derive(Clone)]
 pub(crate) enum Refreshed {
-    Renewed(Arc<Tokens>),
+    /// With new claims, if the issuer has sent an ID token.
+    Renewed(Arc<Tokens>, Option<Arc<SessionClaims>>),
     /// Only a new login can get tokens.
     Refused,
     /// A later attempt can succeed.
@@ -86,7 +88,9 @@ impl Refreshes {
                 Some(entry) => entry.result.clone(),
                 None => {
                     let mut memory = self.memory.part(namespace).of_tenant(tenant);
-                    memory.grow(ENTRY_BYTES + Tokens::BYTES_MAX).then_some(())?;
+                    memory
+                        .grow(ENTRY_BYTES + Tokens::BYTES_MAX + SessionClaims::BYTES_MAX)
+                        .then_some(())?;
                     let (sender, result) = watch::channel(None);
                     entries.insert(
                         key,
@@ -110,8 +114,11 @@ impl Refreshes {
     /// Frees old results, and the room that the others have not needed.
     pub(crate) fn sweep(&self) {
         self.entries.lock().retain(|_, entry| {
-            if let Some(Refreshed::Renewed(tokens)) = &*entry.result.borrow() {
-                entry.memory.shrink_to(ENTRY_BYTES + tokens.bytes());
+            if let Some(Refreshed::Renewed(tokens, claims)) = &*entry.result.borrow() {
+                let claims_bytes = claims.as_deref().map_or(0, SessionClaims::bytes);
+                entry
+                    .memory
+                    .shrink_to(ENTRY_BYTES + tokens.bytes() + claims_bytes);
             }
             entry.is_current()
         });

@@ -31,7 +31,9 @@ pub(super) fn sanitize(
     let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
     let mut forwarded = connection.forwarded.clone();
     let is_trusted = client.is_some() || policy.lists_as_trusted(connection.peer.ip());
-    if is_trusted {
+    let trusts_origin = is_trusted && policy.trusts_origin();
+    policy.keep_original_headers(&mut parts.headers);
+    if trusts_origin {
         take_scheme(&mut forwarded, &parts.headers);
     }
     if let Some(client) = client {
@@ -50,7 +52,7 @@ pub(super) fn sanitize(
             parts.headers.insert(name, &forwarded.client);
         }
     }
-    let of_proxy = is_trusted.then(|| of_trusted_proxy(&parts.headers));
+    let of_proxy = trusts_origin.then(|| of_trusted_proxy(&parts.headers));
     let request_id = parts
         .headers
         .get(&X_REQUEST_ID)
@@ -65,15 +67,20 @@ pub(super) fn sanitize(
         }
         parts.headers.insert(&X_REQUEST_ID, id);
     }
-    if policy.headers.real_ip {
-        parts.headers.insert("x-real-ip", &forwarded.client);
-    }
     if let Some(of_proxy) = of_proxy {
         parts.headers.replace_from(&of_proxy);
+    }
+    if policy.headers.real_ip || is_trusted {
         // The proxy's X-Real-IP is not used, because most proxies forward the value that the client sent.
         parts.headers.insert("x-real-ip", &forwarded.client);
     }
-    if let Some([leaf, chain @ ..]) = connection.state.certificates.get().map(AsRef::as_ref)
+    let certificates = connection.state.certificates.get();
+    policy.add_nginx_headers(
+        &mut parts.headers,
+        forwarded.is_https,
+        certificates.and_then(|all| all.for_nginx.as_ref()),
+    );
+    if let Some([leaf, chain @ ..]) = certificates.map(|all| &*all.chain)
         && policy.certificates != ForwardedCertificates::None
     {
         parts.headers.insert("client-cert", leaf);

@@ -136,6 +136,11 @@ impl Passage<'_> {
                 Flow::Next => return Ok(None),
                 Flow::Respond(reply) => {
                     self.log_policy(chain, progress);
+                    if matches!(reply, Reply::Refuse(Cause::Forbidden, _))
+                        && self.lacks_claims(chain, progress)
+                    {
+                        return Err(Cause::Unauthenticated.into());
+                    }
                     return Err(self.refusal_of_group(self.reply(reply), chain, progress));
                 }
                 Flow::Need(need) => need,
@@ -145,6 +150,19 @@ impl Passage<'_> {
                 met => self.settle(met, chain, progress)?,
             }
         }
+    }
+
+    /// Whether a new login could give the session a value that an Allow rule names.
+    #[cold]
+    fn lacks_claims(&self, chain: Chain<'_>, progress: &Progress) -> bool {
+        let coverage = progress
+            .run
+            .identity
+            .as_ref()
+            .and_then(|identity| identity.coverage.as_deref());
+        coverage
+            .zip(self.table.logins())
+            .is_some_and(|(coverage, logins)| !logins.is_covered(chain.claim_namespaces, coverage))
     }
 
     /// Runs the remaining steps.

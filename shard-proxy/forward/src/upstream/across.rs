@@ -47,10 +47,18 @@ pub(crate) fn fail_over<'b, I: Iterator<Item = Weighted<'b>>>(
     }
     // Its health checks must continue without requests.
     backend.0.used_at_ms.store(now_ms().max(1), Relaxed);
-    let weights = Vec::from_iter(all().map(|(other, weight)| {
-        weight * u64::from(other.is_some_and(|other| other.is_healthy(tried)))
+    let healthy = Vec::from_iter(all().map(|(other, weight)| {
+        other
+            .filter(|other| other.is_healthy(tried))
+            .map(|_| weight)
     }));
-    by_weight(|| weights.iter().copied(), number)
+    by_weight(|| healthy.iter().map(|weight| weight.unwrap_or(0)), number).or_else(|| {
+        settings.uses_standby?;
+        by_weight(
+            || healthy.iter().map(|weight| weight.is_some().into()),
+            number,
+        )
+    })
 }
 
 fn by_weight<I: Iterator<Item = u64>>(weights: impl Fn() -> I, number: u64) -> Option<usize> {

@@ -7,7 +7,9 @@ use crate::addresses::client_ips;
 use crate::api_keys::{api_key, set_keys};
 use crate::passwords::{HASH, PASSWORD, basic, basic_auth, set_users};
 use crate::rate_limits::limit;
-use crate::site::{Site, any, enforced, ext_auth, from, on_gateway, on_rule, response, strings};
+use crate::site::{
+    Site, any, enforced, ext_auth, from, on_gateway, on_rule, ranges, response, strings,
+};
 use crate::tokens::{claims, get_with, jwt, trusted_key};
 
 pub(crate) fn authorization(rules: &[AuthorizationRule], allows_others: bool) -> PolicyField {
@@ -271,6 +273,36 @@ fn enforced_lists_and_limits_apply_beside_those_of_a_route() {
         assert_eq!(
             ["10.0.0.66", "10.0.1.1", client, client].map(status),
             [403, 403, 200, 429]
+        );
+    }
+}
+
+#[test]
+fn an_allowed_address_can_still_authenticate_for_a_rule() {
+    let site = Site::new([]);
+    let key = trusted_key(&site);
+    let of_lab = AuthorizationRule {
+        allows: true,
+        clients: Some(ranges(&["10.1.0.0/16"])),
+        ..AuthorizationRule::default()
+    };
+    let rules = authorization(&[of_lab, allow_claim("groups", "staff")], false);
+    site.set_policies([any(on_gateway([
+        client_ips(&["10.0.0.0/8"], &[]),
+        jwt(|_| {}),
+        rules,
+    ]))]);
+    let [staff, guest] = ["staff", "guest"]
+        .map(|group| format!("/?token={}", key.sign(&claims(json!({"groups": [group]})))));
+    for (client, statuses) in [
+        ("10.1.0.1", [200, 200, 200]),
+        ("10.2.0.1", [200, 403, 401]),
+        ("192.0.2.1", [200, 403, 401]),
+    ] {
+        assert_eq!(
+            [&staff, &guest, "/"].map(|target| site.get(target, &[from(client)]).status()),
+            statuses,
+            "{client}"
         );
     }
 }

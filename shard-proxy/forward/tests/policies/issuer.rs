@@ -153,6 +153,9 @@ pub(crate) struct State {
     pub(crate) user_info: Value,
     /// Changes of each response with tokens.
     pub(crate) tokens: Value,
+    /// Whether the client has no secret.
+    pub(crate) is_client_public: bool,
+    pub(crate) signs_user_info: bool,
     /// The number in the only refresh token that is valid.
     pub(crate) refreshes: u32,
     /// The parameters of each login, by its code.
@@ -170,6 +173,8 @@ impl Provider {
             claims: json!({}),
             user_info: json!({"sub": "ann"}),
             tokens: json!({}),
+            is_client_public: false,
+            signs_user_info: false,
             refreshes: 0,
             codes: HashMap::new(),
         }));
@@ -229,7 +234,7 @@ impl State {
         let scheme = request.header("x-forwarded-proto").unwrap();
         let url = format!("{scheme}://{}", request.header("host").unwrap());
         let body = match request.target() {
-            "/.well-known/openid-configuration" => {
+            "/.well-known/openid-configuration" | "/flow/configuration" => {
                 let document = json!({
                     "issuer": url,
                     "jwks_uri": format!("{url}/keys"),
@@ -244,10 +249,28 @@ impl State {
             }
             "/token" => match self.redeem(request, &url) {
                 Ok(token) => merged(token, &self.tokens),
-                Err(error) => return response(400, &[], &json!({"error": error}).to_string()),
+                Err(error) => {
+                    // Some issuers quote the request.
+                    let secret = parameters(request.body_text()).remove("client_secret");
+                    let description = format!("code 7000215 for {}", secret.unwrap_or_default());
+                    let body = json!({"error": error, "error_description": description});
+                    return response(400, &[], &body.to_string());
+                }
             },
             "/user" if self.user_info.is_null() => return response(401, &[], ""),
-            "/user" if request.header("authorization") == Some("Bearer access") => {
+            "/user" if self.signs_user_info => {
+                let user = merged(json!({"iss": url, "aud": CLIENT}), &self.user_info);
+                return response(
+                    200,
+                    &[("content-type", "application/jwt")],
+                    &self.key.sign(&user),
+                );
+            }
+            "/user"
+                if request
+                    .header("authorization")
+                    .is_some_and(|value| value.starts_with("Bearer access")) =>
+            {
                 self.user_info.clone()
             }
             _ => return response(404, &[], ""),
@@ -258,6 +281,11 @@ impl State {
     fn redeem(&mut self, request: &Message, url: &str) -> Result<Value, &'static str> {
         let form = parameters(request.body_text());
         let is_client = match self.discovery.get("token_endpoint_auth_methods_supported") {
+            _ if self.is_client_public => {
+                form["client_id"] == CLIENT
+                    && !form.contains_key("client_secret")
+                    && request.header("authorization").is_none()
+            }
             Some(_) => form
                 .get("client_secret")
                 .is_some_and(|secret| secret == CLIENT_SECRET),
@@ -271,7 +299,11 @@ impl State {
             self.refreshes += 1;
             let [access, refresh] =
                 ["access", "refresh"].map(|kind| format!("{kind}-{}", self.refreshes));
-            return Ok(json!({"access_token": access, "refresh_token": refresh}));
+            let claims = json!({"iss": url, "aud": CLIENT, "sub": "ann", "email": "ann@a.test", "exp": now() + 600});
+            let token = self.key.sign(&merged(claims, &self.claims));
+            return Ok(
+                json!({"id_token": token, "access_token": access, "refresh_token": refresh}),
+            );
         }
         let login = self.codes.remove(&form["code"]).ok_or("invalid_grant")?;
         let challenge = base64(digest(&SHA256, form["code_verifier"].as_bytes()));

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use api_snapshot::config::{
-    AuthorizationRule, BackendTarget, ClaimHeader, ClientAddresses, LimitKey, OidcLogin,
-    PolicyField,
+    AuthorizationRule, BackendTarget, ClaimHeader, ClientAddresses, LimitKey, LoginOptions,
+    OidcLogin, PolicyField,
 };
 use api_snapshot::policy_facts::{DataContent, PolicyData};
 use serde_json::json;
@@ -26,7 +26,8 @@ pub(crate) fn oidc(provider: &Provider, change: impl FnOnce(&mut OidcLogin)) -> 
     let mut login = OidcLogin {
         issuer: provider.url.clone(),
         backend: None,
-        client: data_key(DataContent::OidcClient),
+        client: Some(data_key(DataContent::OidcClient)),
+        options: LoginOptions::default(),
         scopes: strings(&["openid", "email"]),
         callback_path: "/oauth2/callback".into(),
         logout_path: "/oauth2/logout".into(),
@@ -67,6 +68,7 @@ fn start() -> (Provider, Site, Browser) {
 pub(crate) struct Browser {
     pub(crate) cookies: BTreeMap<String, String>,
     blocks_cookies: bool,
+    pub(crate) expects_large_session: bool,
 }
 
 impl Browser {
@@ -93,7 +95,8 @@ impl Browser {
             .into_iter()
             .filter(|_| !self.blocks_cookies)
         {
-            let has_tokens = ["-0=", "-1=", "-2="].iter().any(|end| line.contains(end));
+            let has_tokens = self.expects_large_session
+                || ["-0=", "-1=", "-2="].iter().any(|end| line.contains(end));
             assert!(
                 line.starts_with("__Host-") && line.len() < if has_tokens { 4096 } else { 1024 },
                 "{line}"
@@ -297,7 +300,7 @@ fn a_login_that_cannot_succeed_does_not_loop_or_log_a_secret() {
     log.has("invalid_client");
     log.lacks("-s3cret");
     set_client(&site, CLIENT_SECRET);
-    provider.state().claims = json!({"email": "x".repeat(4000)});
+    provider.state().claims = json!({"email": "x".repeat(10_000)});
     assert_eq!(browser.open(&site, &provider, "/").status(), 502);
 }
 

@@ -11,6 +11,7 @@ mod balancing;
 mod browsers;
 mod compression;
 mod issuer;
+mod issuer_options;
 mod logins;
 mod passwords;
 mod rate_limits;

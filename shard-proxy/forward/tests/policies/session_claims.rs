@@ -142,3 +142,58 @@ fn if_user_info_refuses_the_access_token_its_claims_are_unknown() {
     );
     assert_eq!(browser.send(&site, "/other", &[]).status(), 403);
 }
+
+#[test]
+fn scripts_keep_their_session_until_their_own_denials_change() {
+    let (provider, site, mut browser) = start();
+    let set = |own: &[AuthorizationRule], other: PolicyField| {
+        let policies = [
+            on_rule(0, [oidc(&provider, |_| {}), authorization(own, false)]),
+            on_rule(1, [jwt(|_| {}), other]),
+        ];
+        site.serve(["/", "/api"].map(to_backend).into(), policies);
+    };
+    let allow = |group| allow_claim("groups", group);
+    let deny = |group| AuthorizationRule {
+        allows: false,
+        ..allow(group)
+    };
+    set(&[deny("locked"), allow("group-1")], only("a"));
+    browser.open(&site, &provider, "/").forwarded();
+    set(
+        &[deny("locked"), allow("new"), allow("group-1")],
+        all_but("groups", "group-7"),
+    );
+    assert!(browser.has_session(&site));
+    // Only a new login can tell whether the user is in these groups.
+    for rules in [
+        [deny("locked"), allow("group-2")],
+        [deny("group-3"), allow("group-1")],
+    ] {
+        set(&rules, only("a"));
+        assert!(!browser.has_session(&site));
+    }
+}
+
+#[test]
+fn a_wildcard_decides_for_tokens_and_sessions() {
+    for (pattern, status) in [("group-49*", 403), ("*-500", 200)] {
+        let (provider, site, mut browser) = start();
+        let rule = AuthorizationRule {
+            wildcard_claims: Some(vec![("groups".into(), vec![pattern.into()])]),
+            ..AuthorizationRule::default()
+        };
+        site.set_policies([on_gateway([
+            oidc(&provider, |_| {}),
+            jwt(|_| {}),
+            authorization(&[rule], true),
+        ])]);
+        let token = trusted_key(&site).sign(&claims(json!({"groups": ["group-499"]})));
+        let responses = [get_with(&site, &token), browser.open(&site, &provider, "/")];
+        assert_eq!(
+            responses.map(|response| response.status()),
+            [status; 2],
+            "{pattern}"
+        );
+    }
+}

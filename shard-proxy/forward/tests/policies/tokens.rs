@@ -25,6 +25,7 @@ pub(crate) fn jwt(change: impl FnOnce(&mut JwtAuth)) -> PolicyField {
     let headers = [("sub", "x-sub"), ("realm.roles", "x-roles")];
     let mut auth = JwtAuth {
         providers: vec![JwtProvider {
+            tenants: None,
             issuer: ISSUER.into(),
             audiences: strings(&["shop"]),
             keys: KeySource::Data(data_key(DataContent::KeySet("keys".into()))),

@@ -50,6 +50,7 @@ impl Authority {
 
     pub fn bundle(&self) -> TrustBundle {
         TrustBundle {
+            revoked: None,
             certificates: vec![self.certificate.to_vec()],
         }
     }

@@ -11,7 +11,7 @@ use api_snapshot::config::{
 
 use super::PolicyEntry;
 use super::field::{Effect, Field};
-use crate::step::{Alternative, Cors, LimitStage, Step};
+use crate::step::{Alternative, Cors, LimitStage, Step, denial_id};
 
 /// The fields in effect for a rule or a listener.
 #[derive(Debug)]
@@ -26,6 +26,8 @@ pub struct Policies<B> {
     pub enforced_addresses: Box<[Step<B>]>,
     /// The namespaces of the fields that use claims. A session must cover them.
     pub claim_namespaces: Box<[String]>,
+    /// Identifies the claims that can refuse a request. The session of a script must cover these, or else the namespaces.
+    pub denials: Box<[u64]>,
 }
 
 /// The position of the last step before the authentications.
@@ -140,6 +142,11 @@ impl<B: Clone> Policies<B> {
             enforced_addresses: lists.flat_map(|field| field.steps()).cloned().collect(),
             claim_namespaces: with_claims
                 .map(|field| field.policy.namespace.to_string())
+                .collect(),
+            denials: fields
+                .iter()
+                .flat_map(|field| field.steps())
+                .filter_map(denial_id)
                 .collect(),
             steps,
             fields,

@@ -14,7 +14,7 @@ pub struct Authorization(pub(crate) config::Authorization);
 impl Authorization {
     /// A backend may read `//admin` or `/a/..%2Fadmin` as `/admin`, so each reading of the path must be allowed.
     pub(super) fn allows(&self, head: &RequestHead<'_>, identity: Option<&Identity>) -> bool {
-        let allows = |path: &str| self.allows_path(head.method(), path, identity);
+        let allows = |path: &str| self.allows_path(head, path, identity);
         if !allows(head.path()) {
             return false;
         }
@@ -28,7 +28,7 @@ impl Authorization {
             let spellings = [Escaping::Shortest, Escaping::Escaped].map(|form| respell(path, form));
             // A rule that denies one spelling denies all.
             !spellings.iter().any(|path| {
-                self.rule_for(head.method(), path, identity)
+                self.rule_for(head, path, identity)
                     .is_some_and(|rule| !rule.allows && !rule.paths.is_empty())
             })
         };
@@ -40,9 +40,10 @@ impl Authorization {
                     .all(|of| allows_reading(&of.path)))
     }
 
-    /// The claims that its rules name, with their values.
-    pub(super) fn claims(&self) -> impl Iterator<Item = &(String, Vec<String>)> {
-        self.0.rules.iter().flat_map(|rule| &rule.claims)
+    /// The conditions on claims, each with whether its rule allows.
+    pub(super) fn claims(&self) -> impl Iterator<Item = (bool, ClaimCondition<'_>)> {
+        let rules = self.0.rules.iter();
+        rules.flat_map(|rule| conditions(rule).map(|condition| (rule.allows, condition)))
     }
 
     pub(super) fn has_paths(&self) -> bool {
@@ -52,29 +53,30 @@ impl Authorization {
     /// Whether the decision depends on who has sent the request.
     pub fn needs_identity(&self) -> bool {
         let mut rules = self.0.rules.iter();
-        rules.any(|rule| !rule.users.is_empty() || !rule.claims.is_empty())
+        rules.any(|rule| !rule.users.is_empty() || conditions(rule).next().is_some())
     }
 
-    fn allows_path(&self, method: &Method, path: &str, identity: Option<&Identity>) -> bool {
-        let rule = self.rule_for(method, path, identity);
+    fn allows_path(&self, head: &RequestHead<'_>, path: &str, identity: Option<&Identity>) -> bool {
+        let rule = self.rule_for(head, path, identity);
         rule.map_or(self.0.allows_others, |rule| rule.allows)
     }
 
     fn rule_for(
         &self,
-        method: &Method,
+        head: &RequestHead<'_>,
         path: &str,
         identity: Option<&Identity>,
     ) -> Option<&AuthorizationRule> {
+        let method = head.method();
         // Servers run the handler of GET for HEAD.
         let is_method =
             |name: &String| method == name.as_str() || method == Method::HEAD && name == "GET";
         let is_user = |user: &String| identity.is_some_and(|of| of.user.as_ref() == Some(user));
-        let has_claim = |(name, wanted): &(String, Vec<String>)| {
+        let has_claim = |condition: ClaimCondition<'_>| {
             let mut values = identity
                 .into_iter()
-                .flat_map(|of| claim_values(&of.claims, name));
-            values.any(|value| wanted.iter().any(|wanted| *wanted == value))
+                .flat_map(|of| claim_values(&of.claims, condition.name));
+            values.any(|value| condition.accepts(&value))
         };
         // A claim that the issuer withholds could have a value that a rule denies.
         let may_have = |name: &str| identity.is_some_and(|of| is_withheld(&of.claims, name));
@@ -83,11 +85,61 @@ impl Authorization {
                 && none_or_any(&rule.paths, |condition| has_path(condition, path))
                 && none_or_any(&rule.users, is_user)
                 && rule
-                    .claims
-                    .iter()
-                    .all(|claim| has_claim(claim) || !rule.allows && may_have(&claim.0))
+                    .clients
+                    .as_ref()
+                    .is_none_or(|ranges| ranges.iter().any(|range| range.contains(head.client)))
+                && conditions(rule)
+                    .all(|claim| has_claim(claim) || !rule.allows && may_have(claim.name))
         })
     }
+}
+
+/// A claim, with the values of which it must have one.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ClaimCondition<'r> {
+    pub(super) name: &'r str,
+    pub(super) values: &'r [String],
+    pub(super) has_wildcards: bool,
+}
+
+impl ClaimCondition<'_> {
+    fn accepts(self, value: &str) -> bool {
+        self.values.iter().any(|wanted| match self.has_wildcards {
+            true => matches_wildcard(wanted, value),
+            false => wanted == value,
+        })
+    }
+}
+
+fn conditions(rule: &AuthorizationRule) -> impl Iterator<Item = ClaimCondition<'_>> {
+    let exact = rule.claims.iter().map(|claim| (claim, false));
+    let with_wildcards = rule
+        .wildcard_claims
+        .iter()
+        .flatten()
+        .map(|claim| (claim, true));
+    exact
+        .chain(with_wildcards)
+        .map(|((name, values), has_wildcards)| ClaimCondition {
+            name,
+            values,
+            has_wildcards,
+        })
+}
+
+/// Each `*` stands for any text. The earliest place of each part leaves the most room for the others, so the cost is linear.
+pub(super) fn matches_wildcard(pattern: &str, value: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let rest = parts.next().and_then(|start| value.strip_prefix(start));
+    let Some(end) = parts.next_back() else {
+        return pattern == value;
+    };
+    let middle = rest.and_then(|rest| rest.strip_suffix(end));
+    middle.is_some_and(|middle| {
+        parts
+            .try_fold(middle, |rest, part| Some(rest.split_once(part)?.1))
+            .is_some()
+    })
 }
 
 fn none_or_any<T>(list: &[T], holds: impl FnMut(&T) -> bool) -> bool {
@@ -102,5 +154,29 @@ fn has_path(condition: &PathMatch, path: &str) -> bool {
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::matches_wildcard;
+
+    #[test]
+    fn a_wildcard_matches_the_whole_value() {
+        for (pattern, value, expected) in [
+            ("*@a.test", "ann@a.test", true),
+            ("*@a.test", "ann@a.test.example", false),
+            ("refs/tags/*", "refs/tags/", true),
+            ("repo:*/app:*:prod", "repo:org/app:environment:prod", true),
+            ("a*a", "a", false),
+            ("a*b*b", "ab", false),
+            ("a", "ab", false),
+        ] {
+            assert_eq!(
+                matches_wildcard(pattern, value),
+                expected,
+                "{pattern} {value}"
+            );
+        }
     }
 }

@@ -17,8 +17,8 @@ pub struct Identity {
     pub user: Option<String>,
     /// Those of a token or a session.
     pub claims: Value,
-    /// Identifies the policies for which a session has all claims. Empty for other credentials.
-    pub coverage: Vec<u64>,
+    /// Identifies the policies for which a session has all claims. `None` for other credentials.
+    pub coverage: Option<Vec<u64>>,
     pub(super) headers: Vec<(HeaderName, HeaderValue)>,
 }
 
@@ -31,7 +31,7 @@ impl Identity {
         Self {
             user: Some(user.to_owned()),
             claims: Value::Null,
-            coverage: Vec::new(),
+            coverage: None,
             headers: Vec::from_iter(header),
         }
     }
@@ -51,7 +51,7 @@ impl Identity {
             headers: headers.collect(),
             user: claims["sub"].as_str().map(str::to_owned),
             claims,
-            coverage: Vec::new(),
+            coverage: None,
         }
     }
 
@@ -63,7 +63,7 @@ impl Identity {
         access_token: Option<&str>,
     ) -> Self {
         let mut identity = Self::of_claims(claims, headers);
-        identity.coverage = coverage;
+        identity.coverage = Some(coverage);
         if let Some(Ok(mut value)) =
             access_token.map(|token| HeaderValue::try_from(format!("Bearer {token}")))
         {

@@ -1,5 +1,6 @@
 //! `oidc`: which requests belong to a login. The caller seals cookies and calls the issuer.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -20,6 +21,8 @@ const COOKIE_PREFIX: &str = "shardway-login-";
 const OPTIONAL_NAMESPACES_MAX: usize = 256;
 /// Each has at most 4 KiB. Load balancers often refuse heads above 16 KiB.
 const TOKEN_COOKIES: usize = 3;
+/// The same for the claims. They have room for 200 groups with 36 characters.
+const SESSION_COOKIES: usize = 3;
 
 /// The field.
 #[derive(Debug)]
@@ -66,7 +69,7 @@ impl<B> Login<B> {
             id: stable_id(&(policy, &spec)),
             session_cookie: format!("{HOST_PREFIX}{COOKIE_PREFIX}{tag}"),
             token_cookies: (0..TOKEN_COOKIES)
-                .filter(|_| spec.forwards_access_token)
+                .filter(|_| spec.keeps_tokens())
                 .map(|number| format!("{HOST_PREFIX}{COOKIE_PREFIX}{tag}-{number}"))
                 .collect(),
             tag,
@@ -85,12 +88,24 @@ impl<B> Login<B> {
         }
     }
 
+    /// The names of all cookies over which a session can be split. Most sessions need only the first one.
+    pub fn session_cookie_names(
+        &self,
+        head: &RequestHead<'_>,
+    ) -> impl Iterator<Item = Cow<'_, str>> + use<'_, B> {
+        let first = self.session_cookie_name(head);
+        (0..SESSION_COOKIES).map(move |number| match number {
+            0 => Cow::Borrowed(first),
+            _ => Cow::Owned(format!("{first}-s{number}")),
+        })
+    }
+
     /// The name of the cookie that ties all pending logins to one browser.
     pub fn browser_cookie_name(&self, head: &RequestHead<'_>) -> String {
         format!("{}-browser", self.session_cookie_name(head))
     }
 
-    /// The names of the cookies over which the sealed tokens are split. None without `forwardAccessToken`.
+    /// The names of the cookies over which the sealed tokens are split. None if a session has no tokens.
     pub fn token_cookie_names(
         &self,
         head: &RequestHead<'_>,
@@ -179,6 +194,23 @@ impl<B> Logins<B> {
             .iter()
             .filter_map(|namespace| self.used_claims.get(namespace.as_ref()));
         used.all(|used| coverage.contains(&used.id))
+    }
+
+    /// The namespaces for whose policies a session has all claims.
+    pub fn covered_namespaces<'a>(
+        &'a self,
+        coverage: &'a [u64],
+    ) -> impl Iterator<Item = &'a String> {
+        let covered = self
+            .used_claims
+            .iter()
+            .filter(|(_, used)| coverage.contains(&used.id));
+        covered.map(|(namespace, _)| namespace)
+    }
+
+    /// The login with this [`Login::tag`].
+    pub fn get(&self, tag: &str) -> Option<&Login<B>> {
+        self.by_tag.get(tag).map(Arc::as_ref)
     }
 
     /// The claims for a new session that must cover the `required` namespaces.

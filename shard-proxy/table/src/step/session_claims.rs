@@ -1,12 +1,16 @@
 //! Which claims the session of a login keeps.
 //!
-//! A cookie is too small for all claims, so it keeps those that policies use, and records for which namespaces it has them. A rule accepts a
-//! session only if it covers the namespaces of the rule's policies. So the policies of one namespace cannot end the sessions of another.
+//! A cookie is too small for all claims, so it keeps those that policies use, and records for which namespaces it has them. A page needs a
+//! session that covers the namespaces of its policies. So the policies of one namespace cannot end the sessions of another.
+//!
+//! Scripts and forms cannot log in again. They need only the claims that can refuse them, because a missing value of an Allow rule admits
+//! no one. So the session also records for which Deny rules and rate limits it is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
+use super::authorization::matches_wildcard;
 use super::identity::{WITHHELD, claim_values, find, is_withheld};
 use super::{Step, short_id};
 
@@ -14,16 +18,22 @@ use super::{Step, short_id};
 const OPTIONAL_BYTES_MAX: usize = 600;
 /// Size of a [`UsedClaims::id`] in JSON.
 const ID_BYTES: usize = 21;
+/// Further fields of a namespace need a session that covers the whole namespace.
+const DENIALS_MAX: usize = 8;
 
 /// The claims that the policies of one namespace use in a Gateway.
 #[derive(Debug, Default)]
 pub(super) struct UsedClaims {
-    /// Changes with `values` and `whole`. A session with another id could lack a value that a rule denies.
+    /// Changes with the claims and their values. A session with another id could lack a value that a rule denies.
     pub(super) id: u64,
     /// Claims of which only these values matter.
     values: BTreeMap<String, BTreeSet<String>>,
+    /// The same for values with wildcards.
+    wildcards: BTreeMap<String, BTreeSet<String>>,
     /// Claims whose whole value matters.
     whole: BTreeSet<String>,
+    /// The [`denial_id`] of its steps.
+    denials: BTreeSet<u64>,
 }
 
 impl UsedClaims {
@@ -33,25 +43,66 @@ impl UsedClaims {
             match step {
                 Step::RateLimit(limit) => used.whole.extend(limit.claims().cloned()),
                 Step::Authorization(authorization) => {
-                    for (name, values) in authorization.claims() {
-                        used.values
-                            .entry(name.clone())
+                    for (_, condition) in authorization.claims() {
+                        let claims = if condition.has_wildcards {
+                            &mut used.wildcards
+                        } else {
+                            &mut used.values
+                        };
+                        claims
+                            .entry(condition.name.to_owned())
                             .or_default()
-                            .extend(values.iter().cloned());
+                            .extend(condition.values.iter().cloned());
                     }
                 }
                 _ => {}
             }
         }
-        used.id = short_id(&(&used.values, &used.whole));
+        // The cookies of earlier releases have the first form.
+        used.id = match used.wildcards.is_empty() {
+            true => short_id(&(&used.values, &used.whole)),
+            false => short_id(&(&used.values, &used.whole, &used.wildcards)),
+        };
+        let denials = BTreeSet::from_iter(steps.iter().filter_map(|step| denial_id(step)));
+        used.denials = denials.into_iter().take(DENIALS_MAX).collect();
         used
+    }
+
+    /// The claims that rules compare with values.
+    fn compared(&self) -> impl Iterator<Item = &String> {
+        self.values.keys().chain(self.wildcards.keys())
+    }
+
+    fn uses_value(&self, name: &str, value: &str) -> bool {
+        let mut patterns = self.wildcards.get(name).into_iter().flatten();
+        self.values
+            .get(name)
+            .is_some_and(|values| values.contains(value))
+            || patterns.any(|pattern| matches_wildcard(pattern, value))
     }
 
     fn is_absent_in(&self, all: &Value) -> bool {
         self.whole
             .iter()
-            .chain(self.values.keys())
+            .chain(self.compared())
             .any(|name| find(all, name).is_none())
+    }
+}
+
+/// Identifies the claims without which a step would admit too much. `None` if it has none.
+pub(crate) fn denial_id<B>(step: &Step<B>) -> Option<u64> {
+    match step {
+        Step::RateLimit(limit) if step.uses_claims() => {
+            Some(short_id(&Vec::from_iter(limit.claims())))
+        }
+        Step::Authorization(authorization) => {
+            let denied = authorization.claims().filter(|(allows, _)| !allows);
+            let denied = Vec::from_iter(
+                denied.map(|(_, claim)| (claim.name, claim.values, claim.has_wildcards)),
+            );
+            (!denied.is_empty()).then(|| short_id(&denied))
+        }
+        _ => None,
     }
 }
 
@@ -65,6 +116,9 @@ pub struct SessionClaims {
 }
 
 impl SessionClaims {
+    /// The cookies of a session have no room for more [`SessionClaims::bytes`].
+    pub const BYTES_MAX: usize = 9000;
+
     fn keep_whole(&mut self, name: &str, all: &Value) {
         self.claims
             .extend(find(all, name).map(|value| (name.to_owned(), value.clone())));
@@ -75,14 +129,19 @@ impl SessionClaims {
             return;
         }
         self.coverage.push(used.id);
-        for (name, values) in &used.values {
+        for denial in &used.denials {
+            if !self.coverage.contains(denial) {
+                self.coverage.push(*denial);
+            }
+        }
+        for name in used.compared() {
             if is_withheld(all, name) {
                 mark_withheld(self.claims.entry(WITHHELD).or_insert(Value::Null), name);
             }
             if self.claims.get(name) == find(all, name) {
                 continue;
             }
-            for value in claim_values(all, name).filter(|value| values.contains(value.as_ref())) {
+            for value in claim_values(all, name).filter(|value| used.uses_value(name, value)) {
                 let kept = self.claims.entry(name).or_insert(Value::Array(Vec::new()));
                 if let Value::Array(kept) = kept
                     && kept.iter().all(|other| *other != *value)
@@ -96,7 +155,8 @@ impl SessionClaims {
             .for_each(|name| self.keep_whole(name, all));
     }
 
-    fn bytes(&self) -> usize {
+    /// Its size in JSON.
+    pub fn bytes(&self) -> usize {
         Value::Object(self.claims.clone()).to_string().len() + ID_BYTES * self.coverage.len()
     }
 }
@@ -115,13 +175,14 @@ pub struct WantedClaims<'a> {
 impl WantedClaims<'_> {
     /// Whether `all` lacks a claim without which the session cannot serve its first rule.
     pub fn lacks_required(&self, all: &Value) -> bool {
-        self.of_login.iter().any(|name| find(all, name).is_none())
-            || self.required.iter().any(|used| used.is_absent_in(all))
+        self.required.iter().any(|used| used.is_absent_in(all))
     }
 
     /// Whether `all` lacks any wanted claim.
     pub fn lacks_any(&self, all: &Value) -> bool {
-        self.lacks_required(all) || self.optional.iter().any(|used| used.is_absent_in(all))
+        self.of_login.iter().any(|name| find(all, name).is_none())
+            || self.lacks_required(all)
+            || self.optional.iter().any(|used| used.is_absent_in(all))
     }
 
     /// Gives up the optional namespaces that use an absent claim. Call it if the issuer has not said whether the user has these claims.
@@ -135,7 +196,7 @@ impl WantedClaims<'_> {
             .required
             .iter()
             .chain(&self.optional)
-            .flat_map(|used| used.values.keys())
+            .flat_map(|used| used.compared())
         {
             if find(all, name).is_none() {
                 mark_withheld(&mut all[WITHHELD], name);

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use api_snapshot::config::{JwtAuth, KeySource};
+use api_snapshot::config::{JwtAuth, KeySource, TENANT_ID};
 use http::HeaderValue;
 
 use super::credential::Places;
@@ -65,7 +65,18 @@ impl<B> Token<B> {
     }
 }
 
-/// Whether the claim `iss` names an issuer. Google also writes its name without the scheme.
-pub fn names_issuer(claim: &serde_json::Value, issuer: &str) -> bool {
-    claim == issuer || issuer == "https://accounts.google.com" && claim == "accounts.google.com"
+/// Whether the claim `iss` names an issuer. With `tenants`, the claim `tid` must be one of them, and completes the name.
+pub fn names_issuer(claims: &serde_json::Value, issuer: &str, tenants: Option<&[String]>) -> bool {
+    let claim = &claims["iss"];
+    let Some(tenants) = tenants else {
+        // Google also writes its name without the scheme.
+        return claim == issuer
+            || issuer == "https://accounts.google.com" && claim == "accounts.google.com";
+    };
+    claims["tid"].as_str().is_some_and(|id| {
+        tenants
+            .iter()
+            .any(|tenant| tenant == "*" || tenant.eq_ignore_ascii_case(id))
+            && *claim == issuer.replace(TENANT_ID, id)
+    })
 }

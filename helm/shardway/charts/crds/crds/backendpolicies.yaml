@@ -75,6 +75,13 @@ spec:
                   it has no healthy endpoint.
                 nullable: true
                 type: boolean
+              failoverTo:
+                description: "With failover. Weighted (default): a backendRef with the weight 0 gets no requests. Any: it gets them if no other one is healthy."
+                enum:
+                - Weighted
+                - Any
+                nullable: true
+                type: string
               healthCheck:
                 description: An active health check. Each shard that serves the Service runs it.
                 nullable: true
@@ -291,6 +298,8 @@ spec:
                 has(self.connectTimeout) || has(self.idleTimeout) || has(self.tls) ||
                 has(self.loadBalancing) || has(self.limits) || has(self.slowStart) || has(self.ejection)
                 || has(self.healthCheck) || has(self.failover) || has(self.proxyProtocol)
+            - message: failoverTo needs failover
+              rule: "!has(self.failoverTo) || has(self.failover)"
           status:
             description: The status of a policy.
             nullable: true

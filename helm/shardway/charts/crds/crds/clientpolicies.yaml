@@ -118,9 +118,9 @@ spec:
                   strategy Overrides still apply.
                 items:
                   pattern: >-
-                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints)$
+                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx)$
                   type: string
-                maxItems: 11
+                maxItems: 12
                 minItems: 1
                 type: array
               earlyHints:
@@ -149,6 +149,26 @@ spec:
                     description: >-
                       Whether backends get X-Request-ID. Its value is random, unless a trusted proxy
                       has sent one.
+                    nullable: true
+                    type: boolean
+                type: object
+              ingressNginx:
+                description: "Backends get the headers of ingress-nginx: X-Scheme, X-Forwarded-Scheme, X-Original-Forwarded-For and X-Original-Forwarded-Host, but not Proxy."
+                nullable: true
+                properties:
+                  allowUnderscores:
+                    description: "Whether backends get the headers of a client whose names have an underscore. Default: false."
+                    nullable: true
+                    type: boolean
+                  clientCertificate:
+                    description: "Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then."
+                    enum:
+                    - Names
+                    - Leaf
+                    nullable: true
+                    type: string
+                  trustOnlyIP:
+                    description: "Whether a trusted proxy of clientIP tells only the client IP, and not the scheme, the host and the port. Default: false."
                     nullable: true
                     type: boolean
                 type: object
@@ -355,7 +375,7 @@ spec:
                 has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) ||
                 has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) ||
                 has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) ||
-                has(self.earlyHints)
+                has(self.earlyHints) || has(self.ingressNginx)
           status:
             description: The status of a policy.
             nullable: true

@@ -173,6 +173,53 @@ spec:
                 - pattern
                 - substitution
                 type: object
+              successHeaders:
+                description: >-
+                  Changes the headers of responses with the status 200, 201, 204, 206, 301 to
+                  304, 307 or 308, as add_header of nginx does. Only for rules.
+                nullable: true
+                properties:
+                  add:
+                    description: They follow the headers with their names.
+                    items:
+                      description: A header with the limits of a ResponseHeaderModifier.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 4096
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                  set:
+                    description: They replace the headers with their names.
+                    items:
+                      description: A header with the limits of a ResponseHeaderModifier.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 4096
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                type: object
               whileAsleep:
                 description: |-
                   Answers at once while a Service with the annotation shardway.dev/wake has no ready endpoint. Policies and other filters apply first. Only
@@ -237,9 +284,9 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: >-
-                set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite and
-                whileAsleep
-              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep)].exists_one(isSet, isSet)"
+                set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite,
+                whileAsleep and successHeaders
+              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.successHeaders)].exists_one(isSet, isSet)"
         required:
         - spec
         title: RouteFilter

@@ -126,6 +126,13 @@ spec:
                                 maxLength: 256
                                 minLength: 1
                                 type: string
+                              type:
+                                description: "Exact (default), or Wildcard: each * in a value stands for any text."
+                                enum:
+                                - Exact
+                                - Wildcard
+                                nullable: true
+                                type: string
                               values:
                                 description: The claim, or one of its elements, must have one of these values.
                                 items:
@@ -140,6 +147,14 @@ spec:
                             - values
                             type: object
                           maxItems: 16
+                          minItems: 1
+                          type: array
+                        clientIPs:
+                          description: Addresses and ranges. One of them must contain the client IP.
+                          items:
+                            pattern: ^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$
+                            type: string
+                          maxItems: 64
                           minItems: 1
                           type: array
                         methods:
@@ -189,9 +204,11 @@ spec:
                       type: object
                       x-kubernetes-validations:
                       - message: >-
-                          set methods, paths, users or claims; use authorization.default for all other
-                          requests
-                        rule: has(self.methods) || has(self.paths) || has(self.users) || has(self.claims)
+                          set methods, paths, users, claims or clientIPs; use authorization.default for
+                          all other requests
+                        rule: >-
+                          has(self.methods) || has(self.paths) || has(self.users) || has(self.claims) ||
+                          has(self.clientIPs)
                     maxItems: 64
                     type: array
                 type: object
@@ -679,6 +696,15 @@ spec:
                           x-kubernetes-validations:
                           - message: set either configMapRef, or uri and/or backendRef
                             rule: has(self.configMapRef) != (has(self.uri) || has(self.backendRef))
+                        tenants:
+                          description: "For an issuer with {tenantid}, as that of Entra ID: the permitted values of the claim tid, or * for all. It needs jwks."
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 256
+                          minItems: 1
+                          type: array
                       required:
                       - audiences
                       - issuer
@@ -756,6 +782,48 @@ spec:
                       type: object
                     maxItems: 16
                     type: array
+                  discoveryURL:
+                    description: The discovery document, if it is not below the issuer, as with Azure AD B2C.
+                    maxLength: 1024
+                    nullable: true
+                    pattern: ^https?://[!-~]+$
+                    type: string
+                  endpoints:
+                    description: They replace the discovery document.
+                    nullable: true
+                    properties:
+                      authorization:
+                        description: The login page.
+                        maxLength: 1024
+                        pattern: ^https?://[!-~]+$
+                        type: string
+                      endSession:
+                        description: The logout page.
+                        maxLength: 1024
+                        nullable: true
+                        pattern: ^https?://[!-~]+$
+                        type: string
+                      jwks:
+                        description: The public keys.
+                        maxLength: 1024
+                        pattern: ^https?://[!-~]+$
+                        type: string
+                      token:
+                        description: The token endpoint.
+                        maxLength: 1024
+                        pattern: ^https?://[!-~]+$
+                        type: string
+                      userInfo:
+                        description: The UserInfo endpoint.
+                        maxLength: 1024
+                        nullable: true
+                        pattern: ^https?://[!-~]+$
+                        type: string
+                    required:
+                    - authorization
+                    - jwks
+                    - token
+                    type: object
                   forwardAccessToken:
                     description: >-
                       Whether the backend gets the user's access token in the header Authorization.
@@ -779,6 +847,44 @@ spec:
                     nullable: true
                     pattern: ^(https?://|/)[!-~]*$
                     type: string
+                  logoutWithIDToken:
+                    description: >-
+                      Whether the session keeps the ID token, and the logout page of the issuer gets
+                      it as id_token_hint.
+                    nullable: true
+                    type: boolean
+                  parameters:
+                    description: >-
+                      Further parameters of the authorization request, such as access_type, audience
+                      or prompt.
+                    items:
+                      description: A parameter of a URL.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,64}$
+                          type: string
+                        value:
+                          description: The value, without escapes.
+                          maxLength: 1024
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                  publicClientID:
+                    description: The ID of a client without a secret.
+                    nullable: true
+                    pattern: ^[ -~]{1,256}$
+                    type: string
+                  refreshClaims:
+                    description: >-
+                      Whether shards use the refresh token to update the claims of a session also
+                      without forwardAccessToken.
+                    nullable: true
+                    type: boolean
                   scopes:
                     description: "Scopes in addition to openid; default: profile and email."
                     items:
@@ -789,6 +895,7 @@ spec:
                     type: array
                   secretRef:
                     description: It has the keys client-id and client-secret.
+                    nullable: true
                     properties:
                       name:
                         description: Name.
@@ -803,10 +910,23 @@ spec:
                     nullable: true
                     pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
                     type: string
+                  tenants:
+                    description: "For an issuer with {tenantid}, as that of Entra ID: the permitted values of the claim tid, or * for all. It needs discoveryURL or endpoints."
+                    items:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    minItems: 1
+                    type: array
                 required:
                 - issuer
-                - secretRef
                 type: object
+                x-kubernetes-validations:
+                - message: set either secretRef or publicClientID
+                  rule: has(self.secretRef) != has(self.publicClientID)
+                - message: set either discoveryURL or endpoints
+                  rule: "!(has(self.discoveryURL) && has(self.endpoints))"
               satisfy:
                 description: "All (default), or Any: a client must pass only one of clientIPs.allow, basicAuth, apiKey, jwt, oidc and extAuth of this policy."
                 enum:

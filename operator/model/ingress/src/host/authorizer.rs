@@ -10,7 +10,7 @@ use crate::pattern::Pattern;
 use crate::settings::Authorizer;
 
 const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path other than / of another Ingress; write the URL of its Service";
-/// Rules remove these headers, but only after the call.
+/// Below level 4, rules remove these headers, but only after the call.
 const FORGEABLE: &str = "with auth-tls-secret, the authorizer would get the client's own ssl-client-* headers, and must not trust them";
 
 /// `hosts` are sorted by their names.
@@ -34,7 +34,10 @@ pub(super) fn resolve_all(hosts: &mut [Host<'_>], findings: &mut Findings) {
                     hosts[index]
                         .authorizers
                         .insert(&source.ingress.key, backend_ref);
-                    hosts[index].client_authority.map(|_| FORGEABLE)
+                    hosts[index]
+                        .client_authority
+                        .filter(|_| !hosts[index].has_nginx_headers())
+                        .map(|_| FORGEABLE)
                 }
                 None => Some(UNRESOLVED),
             };
@@ -78,6 +81,7 @@ fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<Value> {
         && !settings.security.restricts()
         && settings.upstream_host.is_none()
         && settings.snippet.request.is_empty()
+        && settings.snippet.conditions.is_empty()
         && matches!(authorizer.port, None | Some(80 | 443));
     let mut backend_ref = forward.backend.reference();
     backend_ref["namespace"] = json!(location.source.namespace());

@@ -6,8 +6,10 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::Host;
+use crate::Options;
 use crate::annotations::lose;
 use crate::catalogue::Scope;
+use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::ingress::{Path, PathType};
 use crate::pattern::Pattern;
@@ -15,6 +17,7 @@ use crate::reply::Reply;
 use crate::rewrite::Rewrite;
 use crate::services::Backend;
 use crate::settings::Annotated;
+use crate::snippet::Snippet;
 
 pub(crate) struct Location<'a> {
     pub(crate) source: &'a Annotated<'a>,
@@ -22,6 +25,10 @@ pub(crate) struct Location<'a> {
     pub(crate) path: Option<&'a Path>,
     pub(crate) pattern: Pattern,
     pub(crate) target: Target<'a>,
+    /// The block of a snippet that defines it.
+    pub(crate) block: Option<&'a Snippet>,
+    /// Whether a GRPCRoute serves it, if it forwards.
+    pub(crate) has_grpc_route: bool,
 }
 
 pub(crate) enum Target<'a> {
@@ -44,6 +51,8 @@ impl<'a> Location<'a> {
             path: None,
             pattern: Pattern::root(),
             target: Target::Refusal,
+            block: None,
+            has_grpc_route: false,
         }
     }
 
@@ -53,7 +62,19 @@ impl<'a> Location<'a> {
             path: None,
             pattern,
             target: Target::Reply(reply),
+            block: None,
+            has_grpc_route: false,
         }
+    }
+
+    fn of_block(
+        source: &'a Annotated<'a>,
+        (pattern, block): &'a (Pattern, Snippet),
+    ) -> Option<Self> {
+        Some(Self {
+            block: Some(block),
+            ..Self::replying(source, pattern.clone(), block.reply.clone()?)
+        })
     }
 
     pub(crate) fn is_challenge(&self) -> bool {
@@ -72,14 +93,28 @@ impl<'a> Location<'a> {
 /// Source: ingress-nginx 1.15, `getBackendServers`, `updateServerLocations` and `buildLocation`.
 pub(super) fn of_host<'a>(
     host: &Host<'a>,
+    config: &'a Config,
     canaries: &[&'a Annotated<'a>],
     findings: &mut Findings,
 ) -> Vec<Location<'a>> {
-    let mut locations = Vec::new();
+    let snippets = [(host.owner(), &config.server)]
+        .into_iter()
+        .chain(host.snippet);
+    let blocks = |of: fn(&'a Snippet) -> &'a [(Pattern, Snippet)]| {
+        snippets.clone().flat_map(move |(source, snippet)| {
+            of(snippet)
+                .iter()
+                .filter_map(move |block| Location::of_block(source, block))
+        })
+    };
+    let mut locations = Vec::from_iter(blocks(|snippet| &snippet.early_locations));
+    let early = Vec::from_iter(locations.iter().map(|location| location.pattern.clone()));
     if let Some((source, snippet)) = host.snippet
         && let Some(reply) = &snippet.reply
     {
-        return vec![Location::replying(source, Pattern::root(), reply.clone())];
+        locations.push(Location::replying(source, Pattern::root(), reply.clone()));
+        remove_duplicates(&mut locations, findings);
+        return in_order(locations, &early);
     }
     let app_root = super::oldest_setting(
         &host.ingresses,
@@ -91,10 +126,7 @@ pub(super) fn of_host<'a>(
         app_root
             .map(|(source, reply)| Location::replying(source, Pattern::Exact("/".into()), reply)),
     );
-    if let Some((source, snippet)) = host.snippet {
-        let added = snippet.locations.iter().cloned();
-        locations.extend(added.map(|(pattern, reply)| Location::replying(source, pattern, reply)));
-    }
+    locations.extend(blocks(|snippet| &snippet.locations));
     let paths = paths_of(host);
     let is_regex_host = paths.iter().any(|(source, path)| {
         source.host.uses_regex || source.paths.rewrite_target(path).is_some()
@@ -105,10 +137,47 @@ pub(super) fn of_host<'a>(
             .filter_map(|(source, path)| of_path(source, path, is_regex_host, findings)),
     );
     remove_duplicates(&mut locations, findings);
-    locations.extend(implicit_root(host.owner(), &locations));
-    attach_canaries(host.name, &mut locations, canaries, findings);
+    locations.extend(implicit_root(host, &locations));
+    attach_canaries(host.name, host.options, &mut locations, canaries, findings);
     locations.extend(slash_redirects(&locations));
+    in_order(locations, &early)
+}
+
+/// The first locations have the `early` patterns. In a route, an exact path would win over them, so it goes if they match it.
+fn in_order<'a>(mut locations: Vec<Location<'a>>, early: &[Pattern]) -> Vec<Location<'a>> {
+    locations.retain(|location| match &location.pattern {
+        own @ Pattern::Exact(path) => early
+            .iter()
+            .find(|pattern| pattern.matches(path))
+            .is_none_or(|first| first == own),
+        _ => true,
+    });
     locations.sort_by_cached_key(|location| Reverse(sort_key(location)));
+    locations
+}
+
+/// The solver of cert-manager still answers, so that the certificate does not expire while the owner corrects the host.
+pub(super) fn of_refused_host<'a>(host: &Host<'a>) -> Vec<Location<'a>> {
+    let is_token = |text: &str| {
+        !text.is_empty()
+            && text
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+    };
+    let mut locations = Vec::from_iter(paths_of(host).into_iter().filter_map(|(source, path)| {
+        let token = path
+            .text
+            .strip_prefix(crate::config::ACME)?
+            .strip_prefix('/')?;
+        let location = of_path(source, path, false, &mut Findings::new())
+            .filter(|_| is_token(token) && !source.restricts())?;
+        Some(Location {
+            pattern: Pattern::Exact(path.text.clone()),
+            ..location
+        })
+    }));
+    remove_duplicates(&mut locations, &mut Findings::new());
+    locations.push(Location::refusing_all(host.owner()));
     locations
 }
 
@@ -139,16 +208,20 @@ fn paths_of<'a>(host: &Host<'a>) -> Vec<(&'a Annotated<'a>, &'a Path)> {
 }
 
 /// ingress-nginx applies the redirect of the oldest Ingress to the paths that no Ingress has.
-fn implicit_root<'a>(
-    oldest: &'a Annotated<'a>,
-    locations: &[Location<'a>],
-) -> Option<Location<'a>> {
+fn implicit_root<'a>(host: &Host<'a>, locations: &[Location<'a>]) -> Option<Location<'a>> {
+    let oldest = host.owner();
+    // The conditions of the server apply to these paths too.
+    let not_found = host
+        .snippet
+        .filter(|(_, snippet)| !snippet.conditions.is_empty())
+        .map(|_| Reply::text(404, None));
     let is_free = locations.iter().all(|one| one.pattern != Pattern::root());
     let reply = oldest
         .paths
         .reply
         .clone()
         .or_else(|| crate::rewrite::redirect("/", oldest.paths.rewrite_target.as_deref()?))
+        .or(not_found)
         .filter(|_| is_free && oldest.refused == Scope::Nothing)?;
     Some(Location::replying(oldest, Pattern::root(), reply))
 }
@@ -219,6 +292,8 @@ fn of_path<'a>(
         path: Some(path),
         pattern,
         target,
+        block: None,
+        has_grpc_route: false,
     })
 }
 
@@ -278,6 +353,7 @@ fn remove_duplicates(locations: &mut Vec<Location<'_>>, findings: &mut Findings)
 
 pub(super) fn attach_canaries<'a>(
     host: &str,
+    options: &Options,
     locations: &mut [Location<'a>],
     canaries: &[&'a Annotated<'a>],
     findings: &mut Findings,
@@ -306,6 +382,9 @@ pub(super) fn attach_canaries<'a>(
             let cause = match (main.map(|main| &mut main.target), &path.backend) {
                 (_, Err(error)) => error,
                 _ if canary.refused != Scope::Nothing => "an annotation is refused",
+                (_, Ok(backend)) if options.has_all_services && !backend.is_known => {
+                    "its Service does not exist, or lacks the port"
+                }
                 (
                     Some(Target::Forward(Forward {
                         canary: free @ None,

@@ -6,7 +6,6 @@ use api::{Kind, ObjectKey};
 use serde_json::{Value, json};
 
 use super::output::{Output, prune};
-use super::rules::has_grpc_route;
 use crate::finding::{Finding, Findings, Verdict};
 use crate::host::Host;
 use crate::services::Backend;
@@ -28,6 +27,8 @@ pub(crate) struct PortUse {
     pub(crate) main: ObjectKey,
     created: Option<String>,
     backend: Backend,
+    /// Whether the main Service gets its requests while it has no endpoints.
+    fails_over: bool,
     /// In the order of [`FIELDS`].
     values: [Value; 3],
 }
@@ -76,7 +77,7 @@ pub(crate) fn port_uses(hosts: &[Host<'_>], findings: &mut Findings) -> Vec<Port
                     .unwrap_or_default()
                     .to_ascii_lowercase();
                 if main.paths.is_grpc
-                    && !has_grpc_route(host, location)
+                    && !location.has_grpc_route
                     && !location.is_challenge()
                     && !HTTP2_PROTOCOLS.contains(&protocol.as_str())
                 {
@@ -101,6 +102,7 @@ pub(crate) fn port_uses(hosts: &[Host<'_>], findings: &mut Findings) -> Vec<Port
                     main: main.ingress.key.clone(),
                     created: main.ingress.seniority().1.map(str::to_owned),
                     backend: backend.clone(),
+                    fails_over: owner.canary.is_some() && host.can_fail_over(),
                     values: FIELDS.map(|(field, _)| main.paths.backend_policy[field].clone()),
                 });
             }
@@ -144,6 +146,9 @@ pub(crate) fn backend_policy<'a>(
             );
             findings.insert(Finding::new(loser, annotation, verdict, &message));
         }
+    }
+    if uses.iter().any(|one| one.fails_over) {
+        (spec["failover"], spec["failoverTo"]) = (json!(true), json!("Any"));
     }
     prune(&mut spec).then(|| {
         spec["targetRefs"] = json!([{"group": "", "kind": "Service", "name": backend.service, "sectionName": backend.port_name}]);

@@ -33,13 +33,12 @@ pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output<'_>) -
     for (number, name) in (1..).zip(host.served_names().chain(host.redirected_name.as_deref())) {
         let secure = match host.is_passthrough {
             true => Some(("TLS", 443, json!({"mode": "Passthrough"}))),
-            false => host.certificate_for(name).map(|secret| {
-                (
-                    "HTTPS",
-                    443,
-                    json!({"certificateRefs": [secret_ref(secret)]}),
-                )
-            }),
+            false => {
+                let references =
+                    Vec::from_iter(host.certificates_for(name).into_iter().map(&mut secret_ref));
+                (!references.is_empty())
+                    .then(|| ("HTTPS", 443, json!({"certificateRefs": references})))
+            }
         };
         let suffix = if number == 1 {
             String::new()
@@ -78,13 +77,18 @@ pub(super) fn add_client_policy(
     output: &mut Output<'_>,
 ) {
     let mut fields = config.client_policy.clone();
-    if host.client_authority.is_some()
+    let forwards_leaf = host.client_authority.is_some()
         && host
             .ingresses
             .iter()
-            .any(|one| one.host.forwards_certificate)
-    {
+            .any(|one| one.host.forwards_certificate);
+    if forwards_leaf {
         fields["clientCertificate"] = json!({"forward": "Leaf"});
+    }
+    if host.has_nginx_headers() {
+        fields["ingressNginx"] = config.request_headers.clone();
+        let detail = if forwards_leaf { "Leaf" } else { "Names" };
+        fields["ingressNginx"]["clientCertificate"] = json!(host.client_authority.map(|_| detail));
     }
     fields["targetRefs"] = target_refs(Kind::Gateway, gateway);
     output.add_in(

@@ -90,6 +90,13 @@ impl<'a> Output<'a> {
         if kind == Kind::Gateway {
             document.object["metadata"]["labels"] = json!({api::ingress::HOST_LABEL: "true"});
         }
+        if items(&document.object["spec"]["rules"])
+            .iter()
+            .any(|rule| rule.get("sessionPersistence").is_some())
+        {
+            document.object["metadata"]["labels"] =
+                json!({api::ingress::SHARED_SESSIONS_LABEL: "true"});
+        }
         self.objects.push(Generated {
             ingress: ingress.clone(),
             document,

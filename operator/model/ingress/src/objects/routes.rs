@@ -1,12 +1,12 @@
 //! The routes of one Ingress for one host, and their policies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::Kind;
 use serde_json::{Value, json};
 
 use super::output::Output;
-use super::rules::{Rules, has_grpc_route, redirect_filter};
+use super::rules::{Rules, redirect_filter};
 use crate::config::Config;
 use crate::host::{Host, Location};
 use crate::names::Naming;
@@ -36,15 +36,23 @@ enum Treatment {
     Reply,
 }
 
-impl Routes<'_> {
+impl<'a> Routes<'a> {
     /// Adds the routes for locations of the Ingress, each of which comes with its match.
-    pub(super) fn add(self, locations: &[(&Location<'_>, &Value)], output: &mut Output<'_>) {
+    pub(super) fn add(self, locations: &[(&Location<'a>, &Value)], output: &mut Output<'_>) {
         let mut writer = self.rules();
         let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
         for (location, path_match) in locations {
             let (rules, path_matches) = groups.entry(self.treatment(location)).or_default();
             rules.push(writer.of_location(location, path_match, output));
             path_matches.push(*path_match);
+            let of_methods = writer.of_methods(location, path_match, output);
+            if !of_methods.is_empty() {
+                groups
+                    .entry(Treatment::Reply)
+                    .or_default()
+                    .0
+                    .push(of_methods);
+            }
         }
         for (treatment, (rules, path_matches)) in groups {
             let Treatment::Forward {
@@ -109,10 +117,9 @@ impl Routes<'_> {
                 spec,
             );
         }
-        if let Some(only) = self
-            .host
-            .only_location()
-            .filter(|_| self.host.is_passthrough)
+        let mut locations = self.host.locations.iter();
+        if self.host.is_passthrough
+            && let Some(only) = locations.find(|one| one.forward().is_some() && !one.is_challenge())
         {
             let rule =
                 json!({"backendRefs": [only.forward().map(|forward| forward.backend.reference())]});
@@ -133,7 +140,7 @@ impl Routes<'_> {
         let redirects =
             settings.force_ssl_redirect || (settings.ssl_redirect && self.host.wants_tls);
         Treatment::Forward {
-            kind: if has_grpc_route(self.host, location) {
+            kind: if location.has_grpc_route {
                 Kind::GrpcRoute
             } else {
                 Kind::HttpRoute
@@ -167,7 +174,7 @@ impl Routes<'_> {
         output: &mut Output<'_>,
     ) {
         let (key, settings) = (&self.source.ingress.key, &self.source.paths);
-        let security = if skips_authentication {
+        let mut security = if skips_authentication {
             settings.security.policy_without_authentication()
         } else {
             let backend_ref = self
@@ -184,6 +191,14 @@ impl Routes<'_> {
                 });
             settings.security.policy(backend_ref.as_ref())
         };
+        if !self.config.blocked.is_empty() {
+            let own = crate::services::items(&security["clientIPs"]["deny"])
+                .iter()
+                .filter_map(Value::as_str);
+            let all =
+                BTreeSet::from_iter(own.chain(self.config.blocked.iter().map(String::as_str)));
+            security["clientIPs"]["deny"] = json!(all);
+        }
         output.add_policy(key, Kind::SecurityPolicy, route, security);
         output.add_policy(
             key,
@@ -232,7 +247,7 @@ impl Routes<'_> {
         json!({"name": self.gateway, "namespace": namespace, "port": port})
     }
 
-    fn rules(&self) -> Rules<'_> {
+    fn rules(self) -> Rules<'a> {
         Rules::new(self.host, self.config, self.source, self.name())
     }
 

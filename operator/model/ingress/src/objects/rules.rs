@@ -10,12 +10,11 @@ use crate::config::Config;
 use crate::headers::HeaderChanges;
 use crate::host::{Forward, Host, Location, Target};
 use crate::names::Naming;
-use crate::pattern::Pattern;
 use crate::reply::Reply;
 use crate::settings::Annotated;
-use crate::snippet::Snippet;
+use crate::snippet::{Condition, ResponseHeaders, Snippet};
 
-/// ingress-nginx sets these headers, so backends trust them.
+/// ingress-nginx sets these headers, so backends trust them. From level 4 on, the ClientPolicy replaces them.
 const CERTIFICATE_HEADERS: [&str; 4] = [
     "ssl-client-cert",
     "ssl-client-verify",
@@ -32,19 +31,6 @@ pub(super) struct Rules<'a> {
     name: String,
     /// The names of the RouteFilters so far, by their specs.
     route_filters: BTreeMap<String, String>,
-}
-
-/// Whether a GRPCRoute serves a location. It takes all calls, so the restrictions of another location would not apply to them.
-pub(super) fn has_grpc_route(host: &Host<'_>, location: &Location<'_>) -> bool {
-    let Some(only) = host.only_location().filter(|_| !location.is_challenge()) else {
-        return false;
-    };
-    let settings = &only.source.paths;
-    let is_unchanged = only
-        .forward()
-        .is_some_and(|forward| forward.rewrite.is_none())
-        && settings.upstream_host.is_none();
-    settings.is_grpc && only.pattern == Pattern::root() && is_unchanged
 }
 
 pub(super) fn redirect_filter(redirect: &Value) -> Value {
@@ -69,29 +55,96 @@ impl<'a> Rules<'a> {
 
     pub(super) fn of_location(
         &mut self,
-        location: &Location<'_>,
+        location: &Location<'a>,
         path_match: &Value,
         output: &mut Output<'_>,
     ) -> Vec<Value> {
-        let response_filter = self.response_filter(location);
-        let mut rules = match &location.target {
-            Target::Refusal => vec![self.refusal(path_match, output)],
-            Target::Reply(reply) => {
+        // They stay in one route with the rules of a canary, so that their order decides.
+        let of_header = |condition: &Condition| match condition {
+            Condition::Header { name, expression } => {
                 vec![
-                    json!({"matches": [{"path": path_match}], "filters": [response_filter, self.reply_filter(reply, output)]}),
+                    json!({"path": path_match, "headers": [{"type": "RegularExpression", "name": name, "value": expression}]}),
                 ]
             }
-            Target::Forward(forward) => {
-                let path_match = Some(path_match).filter(|_| !has_grpc_route(self.host, location));
-                self.forwarding(forward, path_match, response_filter, output)
-            }
+            Condition::Methods(_) => Vec::new(),
         };
+        let mut rules = self.of_conditions(location, of_header, output);
+        match &location.target {
+            Target::Refusal => rules.push(self.refusal(path_match, output)),
+            Target::Reply(reply) => {
+                let matches = json!([{"path": path_match}]);
+                rules.push(self.replying(location, None, reply, &matches, output));
+            }
+            Target::Forward(forward) => {
+                let response_filters = self.response_filters(location, None, output);
+                rules.extend(self.forwarding(
+                    forward,
+                    Some(path_match).filter(|_| !location.has_grpc_route),
+                    response_filters,
+                    output,
+                ));
+            }
+        }
         if let (Some(path), Naming::Derived { .. }) = (location.path, output.naming) {
             for (number, rule) in rules.iter_mut().enumerate() {
                 rule["name"] = json!(api::ingress::rule_name(&path.field, number));
             }
         }
         rules
+    }
+
+    /// The rules for conditions on the method. They win over all other rules of their path, so they need no policies, as in nginx.
+    pub(super) fn of_methods(
+        &mut self,
+        location: &Location<'a>,
+        path_match: &Value,
+        output: &mut Output<'_>,
+    ) -> Vec<Value> {
+        let matches = |condition: &Condition| match condition {
+            Condition::Methods(names) => Vec::from_iter(
+                names
+                    .iter()
+                    .map(|name| json!({"path": path_match, "method": name})),
+            ),
+            Condition::Header { .. } => Vec::new(),
+        };
+        self.of_conditions(location, matches, output)
+    }
+
+    /// A rule for each condition that has `matches`.
+    fn of_conditions(
+        &mut self,
+        location: &Location<'a>,
+        matches: impl Fn(&Condition) -> Vec<Value>,
+        output: &mut Output<'_>,
+    ) -> Vec<Value> {
+        let conditions = self
+            .host
+            .conditions(self.config, location)
+            .filter(|_| !matches!(location.target, Target::Refusal));
+        let rules = conditions.filter_map(|(condition, block)| {
+            let matches = Some(matches(condition)).filter(|all| !all.is_empty())?;
+            Some(self.replying(
+                location,
+                Some(block),
+                block.reply.as_ref()?,
+                &json!(matches),
+                output,
+            ))
+        });
+        rules.collect()
+    }
+
+    fn replying(
+        &mut self,
+        location: &Location<'_>,
+        condition: Option<&Snippet>,
+        reply: &Reply,
+        matches: &Value,
+        output: &mut Output<'_>,
+    ) -> Value {
+        let [always, on_success] = self.response_filters(location, condition, output);
+        json!({"matches": matches, "filters": [always, on_success, self.reply_filter(reply, output)]})
     }
 
     pub(super) fn refusal(&mut self, path_match: &Value, output: &mut Output<'_>) -> Value {
@@ -103,13 +156,14 @@ impl<'a> Rules<'a> {
         &mut self,
         forward: &Forward<'_>,
         path_match: Option<&Value>,
-        response_filter: Option<Value>,
+        [always, on_success]: [Option<Value>; 2],
         output: &mut Output<'_>,
     ) -> Vec<Value> {
         let settings = &self.source.paths;
         let filters = [
             self.request_filter(forward),
-            response_filter,
+            always,
+            on_success,
             settings
                 .upstream_host
                 .as_ref()
@@ -141,12 +195,20 @@ impl<'a> Rules<'a> {
         let mut canary_ref = backend.reference();
         let service = Kind::Service.object(owner.namespace(), &backend.service);
         canary_ref["namespace"] = json!(output.refer(&self.source.ingress.key, kind, service));
+        // The main Service takes over while the canary has no endpoints. As the first backendRef, it also names the sessions of all rules.
+        let mut standby = main_ref.clone();
+        standby["weight"] = json!(0);
+        let to_canary = Vec::from_iter(
+            self.host
+                .can_fail_over()
+                .then_some(&standby)
+                .into_iter()
+                .chain([&canary_ref]),
+        );
+        let to_main = [&main_ref];
         let conditions = canary.conditions.iter();
         let mut rules = Vec::from_iter(conditions.map(|(header, is_canary)| {
-            rule(
-                Some(header),
-                &[if *is_canary { &canary_ref } else { &main_ref }],
-            )
+            rule(Some(header), if *is_canary { &to_canary } else { &to_main })
         }));
         main_ref["weight"] = json!(canary.main_weight);
         canary_ref["weight"] = json!(canary.weight);
@@ -160,7 +222,7 @@ impl<'a> Rules<'a> {
         if settings.security.basic_auth.is_some() {
             changes.remove("authorization");
         }
-        if self.host.client_authority.is_some() {
+        if self.host.client_authority.is_some() && !self.host.has_nginx_headers() {
             CERTIFICATE_HEADERS
                 .iter()
                 .for_each(|name| changes.remove(name));
@@ -168,32 +230,51 @@ impl<'a> Rules<'a> {
         if let (Some(prefix), Some(_)) = (&settings.forwarded_prefix, &forward.rewrite) {
             changes.set("x-forwarded-prefix", prefix);
         }
+        changes.extend(&self.config.location.request);
         changes.extend(&settings.snippet.request);
         Some(json!({"type": "RequestHeaderModifier", "requestHeaderModifier": changes.modifier()?}))
     }
 
-    fn response_filter(&self, location: &Location<'_>) -> Option<Value> {
+    /// The filter for all responses, and the one for those that are not errors. `condition` is the block `if` that answers.
+    fn response_filters(
+        &mut self,
+        location: &Location<'_>,
+        condition: Option<&Snippet>,
+        output: &mut Output<'_>,
+    ) -> [Option<Value>; 2] {
         const HSTS: &str = "strict-transport-security";
-        let mut changes = HeaderChanges::default();
-        self.config
-            .hidden_headers
-            .iter()
-            .for_each(|name| changes.remove(name));
-        let none = Snippet::default();
-        let own = location.path.map_or(&none, |_| &self.source.paths.snippet);
-        changes
-            .extend(&own.response_headers(self.host.snippet.map_or(&none, |(_, snippet)| snippet)));
-        if let Some(value) = self
-            .config
+        let (config, mut hidden) = (self.config, HeaderChanges::default());
+        for name in &config.hidden_headers {
+            hidden.remove(name);
+        }
+        let server = Vec::from_iter(
+            [&config.server]
+                .into_iter()
+                .chain(self.host.snippet.map(|(_, snippet)| snippet)),
+        );
+        let own = match location.path {
+            Some(_) => vec![&self.source.paths.snippet, &config.location],
+            None => Vec::from_iter(location.block),
+        };
+        let headers = ResponseHeaders::of(
+            hidden,
+            &[&[&config.http], &server, &own, condition.as_slice()],
+        );
+        let hsts = config
             .hsts
             .as_ref()
-            .filter(|_| self.host.certificate.is_some() && !changes.contains(HSTS))
-        {
-            changes.set(HSTS, value);
+            .filter(|_| self.host.certificate.is_some() && !headers.of_successes.contains(HSTS));
+        let (mut always, on_success) = match self.host.has_nginx_headers() {
+            true => (headers.of_errors, headers.difference.modifier()),
+            false => (headers.of_successes, None),
+        };
+        if let Some(value) = hsts {
+            always.set(HSTS, value);
         }
-        Some(
-            json!({"type": "ResponseHeaderModifier", "responseHeaderModifier": changes.modifier()?}),
-        )
+        [
+            always.modifier().map(|changes| json!({"type": "ResponseHeaderModifier", "responseHeaderModifier": changes})),
+            on_success.map(|changes| self.route_filter("headers", json!({"successHeaders": changes}), output)),
+        ]
     }
 
     fn reply_filter(&mut self, reply: &Reply, output: &mut Output<'_>) -> Value {

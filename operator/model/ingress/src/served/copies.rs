@@ -14,14 +14,16 @@ impl Served {
         Self {
             settings: self.settings.clone(),
             config: self.config.copy(&self.settings),
+            wanted_level: self.wanted_level,
             is_level_too_low: self.is_level_too_low,
             ..Self::default()
         }
     }
 
-    /// Whether an object is the ConfigMap of ingress-nginx, on which all Ingresses depend.
+    /// Whether an object is the ConfigMap of ingress-nginx or has its headers, so that all Ingresses depend on it.
     pub fn is_config(&self, key: &ObjectKey) -> bool {
         self.config.key(&self.settings) == Some(key)
+            || self.config.header_maps().any(|map| map == key)
     }
 
     /// The Gateway that serves a host for the Ingresses of a namespace.

@@ -62,6 +62,7 @@ pub(super) type Documents = RefCell<BTreeMap<ObjectKey, Rc<Document>>>;
 pub(super) struct Context<'a> {
     pub(super) settings: &'a Settings,
     pub(super) config: &'a Config,
+    pub(super) options: &'a Options,
     pub(super) index: &'a Index,
     pub(super) ingresses_by_site: &'a Multimap<Site, ObjectKey>,
     pub(super) successors: &'a Multimap<Name, GatewayKey>,
@@ -146,7 +147,7 @@ impl Context<'_> {
         let mut paths = 0;
         let fitting = all.into_iter().filter_map(|ingress| {
             let own: usize = ingress.hosts.values().map(Vec::len).sum();
-            let mut one = Annotated::read(ingress, self.config, services, findings);
+            let mut one = Annotated::read(ingress, self.config, self.options, services, findings);
             if self.index.ingress(&one.ingress.key).is_none() {
                 one.refused = if own == 0 { Scope::Host } else { Scope::Paths };
             }
@@ -185,17 +186,7 @@ impl Context<'_> {
         ingresses: &[Annotated<'_>],
         findings: &mut Findings,
     ) -> (Derived, NewObjects) {
-        let options = Options {
-            gateway_class: self.settings.gateway_class.clone(),
-            // A site has only the namespaces that may share its host.
-            shared_hosts: true,
-            default_certificate: self
-                .settings
-                .default_certificate
-                .as_ref()
-                .map(|secret| (secret.namespace.to_string(), secret.name.to_string())),
-        };
-        let hosts = host::gather(ingresses, self.config, &options, findings);
+        let hosts = host::gather(ingresses, self.config, self.options, findings);
         let Some(mut host) = hosts.into_iter().find(|host| host.name == site.host) else {
             return Default::default();
         };
@@ -217,7 +208,7 @@ impl Context<'_> {
         let (objects, mut grants) = objects::generate(
             &hosts,
             self.config,
-            &options,
+            self.options,
             Output::new(naming, validate),
             findings,
         );
@@ -319,8 +310,12 @@ impl Context<'_> {
         if let Some(successor) = successor.filter(|_| from["kind"] == Kind::Gateway.name()) {
             return self.index.tenant_of(&successor.namespace)
                 == self.index.tenant_of(&grant.namespace)
-                || self.settings.default_certificate
-                    == Some(Kind::Secret.object(&grant.namespace, name));
+                || self
+                    .settings
+                    .default_certificate
+                    .iter()
+                    .chain(&self.settings.client_authorities)
+                    .any(|secret| *secret == Kind::Secret.object(&grant.namespace, name));
         }
         from["kind"] != Kind::SecurityPolicy.name()
             || self

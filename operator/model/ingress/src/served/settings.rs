@@ -1,8 +1,11 @@
 //! Which Ingresses an installation serves, and what they may do.
 
 use api::{ObjectKey, TenantId};
+use api_snapshot::Level;
 use operator_index::{HostRights, Index};
 use operator_objects::spec::{Ingress, IngressClass};
+
+use crate::Options;
 
 /// The decisions of the platform.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +27,10 @@ pub struct Settings {
     pub default_certificate: Option<ObjectKey>,
     /// Services that each Ingress can use in `auth-url`.
     pub authorizers: Vec<ObjectKey>,
+    /// Secrets that each Ingress can use in `auth-tls-secret`.
+    pub client_authorities: Vec<ObjectKey>,
+    /// Whether `ssl-passthrough` has no effect.
+    pub ignores_passthrough: bool,
     /// For `up` and `check`: all classes are served, rules need no host, and the ConfigMap is found by its name.
     pub is_local: bool,
 }
@@ -51,6 +58,22 @@ impl Settings {
             gateway_class: api::ingress::GATEWAY_CLASS.into(),
             is_local: true,
             ..Self::default()
+        }
+    }
+
+    /// The options for one site.
+    pub(super) fn options(&self, level: Level) -> Options {
+        let default_certificate = self.default_certificate.as_ref();
+        Options {
+            gateway_class: self.gateway_class.clone(),
+            // A site has only the namespaces that may share its host.
+            shared_hosts: true,
+            default_certificate: default_certificate
+                .map(|secret| (secret.namespace.to_string(), secret.name.to_string())),
+            ignores_passthrough: self.ignores_passthrough,
+            client_authorities: (!self.is_local).then(|| self.client_authorities.clone()),
+            has_all_services: true,
+            level,
         }
     }
 

@@ -201,6 +201,7 @@ fn basic_auth(annotations: &mut Annotations<'_>, user_header: Option<&str>) -> O
 }
 
 fn cors(annotations: &mut Annotations<'_>) -> Value {
+    let origins = origins(annotations);
     let mut names = |name: &str, parse: fn(&str) -> Parsed<String>| {
         let items = annotations.value(name, |text| {
             list(text, |item| {
@@ -218,7 +219,6 @@ fn cors(annotations: &mut Annotations<'_>) -> Value {
             None => annotations.has(name).then(|| json!([])),
         }
     };
-    let origins = names("cors-allow-origin", origin).unwrap_or(json!(["*"]));
     // nginx answers with a literal `*`, for which browsers refuse credentials. A shard would answer with the origin.
     let can_have_credentials = origins != json!(["*"]);
     json!({
@@ -229,6 +229,25 @@ fn cors(annotations: &mut Annotations<'_>) -> Value {
         "allowCredentials": annotations.value("cors-allow-credentials", boolean).unwrap_or(true) && can_have_credentials,
         "maxAge": annotations.value("cors-max-age", values::number).unwrap_or(1_728_000).max(1),
     })
+}
+
+/// As ingress-nginx, it skips invalid items.
+fn origins(annotations: &mut Annotations<'_>) -> Value {
+    const NAME: &str = "cors-allow-origin";
+    let items = annotations.value(NAME, |text| list(text, |item| Ok(item.to_owned())));
+    match items {
+        None if annotations.has(NAME) => json!([]),
+        Some(items) if items.iter().all(|item| item != "*") => {
+            let mut skip =
+                |error: &String| annotations.report(NAME, crate::finding::Verdict::Omitted, error);
+            Value::from_iter(
+                items
+                    .iter()
+                    .filter_map(|item| origin(item).inspect_err(&mut skip).ok()),
+            )
+        }
+        _ => json!(["*"]),
+    }
 }
 
 fn origin(text: &str) -> Parsed<String> {

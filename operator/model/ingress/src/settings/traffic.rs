@@ -92,13 +92,17 @@ fn rate_limits(annotations: &mut Annotations<'_>, exempt: Option<&[String]>) -> 
 }
 
 /// The fields of a BackendPolicy.
-pub(super) fn backend_policy(annotations: &mut Annotations<'_>, has_tls: bool) -> Value {
+pub(super) fn backend_policy(
+    annotations: &mut Annotations<'_>,
+    has_tls: bool,
+    server_name: Option<&str>,
+) -> Value {
     let connect_seconds = annotations.value("proxy-connect-timeout", number);
     let key = annotations.value("upstream-hash-by", hash_key);
     json!({
         "connectTimeout": connect_seconds.map(|seconds| duration(seconds.clamp(1, 60))),
         "loadBalancing": key.map(|key| json!({"type": "Hash", "by": key})),
-        "tls": has_tls.then(|| json!({"verify": "None"})),
+        "tls": has_tls.then(|| json!({"verify": "None", "serverName": server_name})),
     })
 }
 

@@ -22,6 +22,9 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
             .and_then(|balancing| balancing.scope.as_deref())
             == Some("Backends"))
         .then_some(true),
+        uses_standby: spec
+            .failover
+            .filter(|is_on| *is_on && spec.failover_to.as_deref() == Some("Any")),
         fails_over: spec.failover.filter(|is_on| *is_on),
         proxy_protocol: spec.proxy_protocol.map(|version| match version.as_str() {
             "V1" => ProxyVersion::V1,

@@ -3,9 +3,9 @@
 use api::{Problem, problem};
 use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
-    AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientTimeouts, DotSegments,
-    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, PathHandling, ProxyProtocol,
-    TlsParameters,
+    AddedHeaders, AddressRange, CertificateDetail, ClientField, ClientIp, ClientLimits,
+    ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
+    NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
 use ipnet::IpNet;
 use serde_json::Value;
@@ -55,6 +55,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
         spec.headers.map(headers),
         spec.alpn.map(ClientField::Alpn),
         spec.early_hints.as_deref().map(early_hints),
+        spec.ingress_nginx.map(ingress_nginx),
     ];
 
     Ok(Object::ClientPolicy(ClientPolicy {
@@ -256,5 +257,16 @@ fn headers(spec: crd::Headers) -> ClientField {
     ClientField::Headers(AddedHeaders {
         real_ip: spec.real_ip.unwrap_or_default(),
         request_id: spec.request_id.unwrap_or_default(),
+    })
+}
+
+fn ingress_nginx(spec: crd::IngressNginx) -> ClientField {
+    ClientField::IngressNginx(NginxHeaders {
+        allows_underscores: spec.allow_underscores.unwrap_or_default(),
+        trusts_only_address: spec.trust_only_ip.unwrap_or_default(),
+        certificate: spec.client_certificate.map(|detail| match detail.as_str() {
+            "Leaf" => CertificateDetail::Leaf,
+            _ => CertificateDetail::Names,
+        }),
     })
 }

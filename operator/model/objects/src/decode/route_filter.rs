@@ -3,7 +3,9 @@
 use api::expression::{Expression, PathRewrite};
 use api::{Problem, problem};
 use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
-use api_snapshot::config::{BodyMatch, BodyPart, DirectResponse, Filter, NameValue, ValuePattern};
+use api_snapshot::config::{
+    BodyMatch, BodyPart, DirectResponse, Filter, HeaderChanges, NameValue, ValuePattern,
+};
 use serde_json::Value;
 
 use super::fields::{list, spec};
@@ -18,6 +20,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem
         spec.direct_response
             .map(|spec| Filter::DirectResponse(response(spec, 200))),
         spec.while_asleep.map(while_asleep),
+        spec.success_headers.map(success_headers),
         spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
             pattern: rewrite.pattern,
             substitution: rewrite.substitution,
@@ -91,6 +94,20 @@ fn while_asleep(spec: route_filter::WhileAsleep) -> Filter {
     let mut response = Box::new(response(spec.response, if wakes { 503 } else { 200 }));
     add_default(&mut response.headers, "cache-control", "no-store");
     Filter::WhileAsleep { wakes, response }
+}
+
+fn success_headers(spec: route_filter::SuccessHeaders) -> Filter {
+    let [set, add] = [spec.set, spec.add].map(|headers| {
+        list(Some(headers), |header| NameValue {
+            name: header.name.to_ascii_lowercase(),
+            value: header.value,
+        })
+    });
+    Filter::SuccessHeaders(HeaderChanges {
+        set,
+        add,
+        remove: Vec::new(),
+    })
 }
 
 fn response(spec: route_filter::DirectResponse, default_status: i32) -> DirectResponse {

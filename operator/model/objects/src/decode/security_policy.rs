@@ -1,5 +1,7 @@
 //! SecurityPolicy.
 
+mod login;
+
 use api::path::normalise;
 use api::{Kind, RouteKind};
 use api::{Problem, problem};
@@ -8,12 +10,12 @@ use api_pool::security_policy::{self as crd, SecurityPolicySpec};
 use api_snapshot::config::{
     ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerCache, AuthorizerOptions,
     BUFFERED_BYTES_MAX, BackendTarget, BasicAuth, ClaimHeader, ClientAddresses, CredentialPlace,
-    ExternalAuth, JwtAuth, JwtProvider, KeySource, OidcLogin, PathMatch, PolicyAuthorizer,
-    PolicyField,
+    ExternalAuth, JwtAuth, JwtProvider, KeySource, PathMatch, PolicyAuthorizer, PolicyField,
 };
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use serde_json::Value;
 
+use self::login::tenants;
 use super::cors::DEFAULT_MAX_AGE_SECS;
 use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
@@ -110,6 +112,16 @@ impl Decoder<'_> {
     }
 
     fn provider(&mut self, at: &str, spec: crd::JwtProvider) -> Result<JwtProvider> {
+        let has_keys = spec
+            .jwks
+            .as_ref()
+            .is_some_and(|jwks| jwks.config_map_ref.is_some() || jwks.uri.is_some());
+        let tenants = tenants(
+            at,
+            &spec.issuer,
+            spec.tenants,
+            (!has_keys).then_some("jwks.uri"),
+        )?;
         let jwks = spec
             .jwks
             .map(|jwks| (jwks.config_map_ref, jwks.uri, jwks.backend_ref));
@@ -144,48 +156,10 @@ impl Decoder<'_> {
             issuer: spec.issuer,
             audiences,
             keys,
+            tenants,
             algorithms: spec.algorithms,
             claim_headers: claim_headers(at, spec.claim_headers)?,
         })
-    }
-
-    fn oidc(&mut self, spec: crd::Oidc) -> Result {
-        check_url("oidc.issuer", &spec.issuer, spec.backend_ref.is_some())?;
-        let callback_path = path(
-            "oidc.callbackPath",
-            spec.callback_path.as_deref().unwrap_or("/oauth2/callback"),
-        )?;
-        let logout_path = path(
-            "oidc.logoutPath",
-            spec.logout_path.as_deref().unwrap_or("/oauth2/logout"),
-        )?;
-        if callback_path == logout_path {
-            return Err(problem!(
-                "spec.oidc.logoutPath",
-                "is equal to callbackPath; use another path"
-            ));
-        }
-        let mut scopes = match spec.scopes.is_empty() {
-            true => vec!["profile".to_owned(), "email".to_owned()],
-            false => spec.scopes,
-        };
-        scopes.retain(|scope| scope != "openid");
-        scopes.insert(0, "openid".into());
-        let lifetime = spec.session_lifetime.as_deref().unwrap_or("8h");
-        Ok(PolicyField::Oidc(Box::new(OidcLogin {
-            issuer: spec.issuer,
-            backend: spec
-                .backend_ref
-                .map(|backend| self.backend("oidc", backend, RouteKind::HttpRoute)),
-            client: self.secret(&spec.secret_ref, DataContent::OidcClient),
-            scopes,
-            callback_path,
-            logout_path,
-            logout_url: spec.logout_url,
-            lifetime_secs: duration("oidc.sessionLifetime", lifetime, ["1m", "720h"])? / 1000,
-            claim_headers: claim_headers("oidc", spec.claim_headers)?,
-            forwards_access_token: spec.forward_access_token.unwrap_or_default(),
-        })))
     }
 
     fn ext_auth(&mut self, spec: crd::ExtAuth) -> Result {
@@ -321,16 +295,19 @@ fn authorization(spec: crd::Authorization) -> Result {
                 _ => PathMatch::Prefix(format!("/{}", value[1..].trim_end_matches('/'))),
             })
         });
+        let clients = ranges(&format!("authorization.rules[{at}].clientIPs"), &rule.client_ips)?;
+        let claims_with = |has_wildcards: bool| {
+            let claims = rule.claims.iter().filter(|claim| (claim.type_.as_deref() == Some("Wildcard")) == has_wildcards);
+            Vec::from_iter(claims.map(|claim| (claim.name.clone(), claim.values.clone())))
+        };
         Ok(AuthorizationRule {
+            claims: claims_with(false),
+            wildcard_claims: Some(claims_with(true)).filter(|all| !all.is_empty()),
+            clients: Some(clients).filter(|all| !all.is_empty()),
             allows: rule.action == "Allow",
             paths: paths.collect::<Result<_>>()?,
             methods: rule.methods,
             users: rule.users,
-            claims: Vec::from_iter(
-                rule.claims
-                    .into_iter()
-                    .map(|claim| (claim.name, claim.values)),
-            ),
         })
     });
     Ok(PolicyField::Authorization(Authorization {

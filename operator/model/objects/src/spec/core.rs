@@ -132,7 +132,11 @@ impl Secret {
     /// As [`ConfigMap::authorities`].
     pub fn authorities(&self) -> Option<Result<&TrustedCertificates, &str>> {
         let pem = self.data.get("ca.crt")?;
-        Some(self.authorities.get(pem))
+        Some(self.authorities.get(pem, self.revocation_lists()))
+    }
+
+    pub(super) fn revocation_lists(&self) -> Option<&[u8]> {
+        revocation_lists(&self.data)
     }
 }
 
@@ -161,8 +165,21 @@ impl ConfigMap {
     /// The certificates in `ca.crt`. `None` without this field.
     pub fn authorities(&self) -> Option<Result<&TrustedCertificates, &str>> {
         let pem = self.data.get("ca.crt")?;
-        Some(self.authorities.get(pem.as_bytes()))
+        Some(
+            self.authorities
+                .get(pem.as_bytes(), self.revocation_lists()),
+        )
     }
+
+    pub(super) fn revocation_lists(&self) -> Option<&[u8]> {
+        revocation_lists(&self.data)
+    }
+}
+
+/// `ca.crl`, beside `ca.crt`. Charts render it as empty if it is not set.
+fn revocation_lists(data: &BTreeMap<String, impl AsRef<[u8]>>) -> Option<&[u8]> {
+    let lists = data.get("ca.crl")?.as_ref();
+    (data.contains_key("ca.crt") && !lists.trim_ascii().is_empty()).then_some(lists)
 }
 
 /// Certificates of certificate authorities. They are parsed when they are first needed, because many routes can refer to one object.
@@ -170,8 +187,8 @@ impl ConfigMap {
 pub struct Authorities(OnceLock<Result<TrustedCertificates, String>>);
 
 impl Authorities {
-    fn get(&self, pem: &[u8]) -> Result<&TrustedCertificates, &str> {
-        let parsed = self.0.get_or_init(|| trusted_certificates(pem));
+    fn get(&self, pem: &[u8], lists: Option<&[u8]>) -> Result<&TrustedCertificates, &str> {
+        let parsed = self.0.get_or_init(|| trusted_certificates(pem, lists));
         parsed.as_ref().map_err(String::as_str)
     }
 }

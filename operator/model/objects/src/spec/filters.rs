@@ -39,9 +39,6 @@ pub struct RouteFilter {
 impl RouteFilter {
     /// The format level that a rule with this filter needs.
     pub fn level(&self) -> Level {
-        match self.filter {
-            Filter::WhileAsleep { .. } => Level(4),
-            _ => Level::FIRST,
-        }
+        self.filter.level()
     }
 }

@@ -159,6 +159,8 @@ impl Object {
             Self::BackendPolicy(policy) => policy.settings.level(),
             Self::RouteFilter(filter) => filter.level(),
             Self::Rollback(_) => Level::HISTORY,
+            Self::Secret(secret) if secret.revocation_lists().is_some() => Level::REVOCATION,
+            Self::ConfigMap(map) if map.revocation_lists().is_some() => Level::REVOCATION,
             Self::Tenant(tenant)
                 if tenant.spec.other_hostnames == Some(api_pool::OtherHostnames::FirstUse) =>
             {

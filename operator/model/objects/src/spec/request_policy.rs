@@ -49,7 +49,11 @@ impl RequestPolicy {
         {
             true => Level::SELECTORS,
             false if self.merging.is_additive => Level::ADDITIVE,
-            false => Level::POLICIES,
+            false => self
+                .fields
+                .iter()
+                .map(PolicyField::level)
+                .fold(Level::POLICIES, Level::max),
         }
     }
 

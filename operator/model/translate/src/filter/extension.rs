@@ -166,6 +166,14 @@ fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
                     .at("spec.whileAsleep"),
             )
         }
+        Filter::SuccessHeaders(_)
+            if !matches!(context.from.kind, Kind::HttpRoute | Kind::GrpcRoute) =>
+        {
+            Err(Problem::unsupported(
+                "a listener does not change responses; move the filter to a rule",
+            )
+            .at("spec.successHeaders"))
+        }
         Filter::BodyMatch(_) if context.from.kind != Kind::HttpRoute => Err(Problem::unsupported(
             "only a rule of an HTTPRoute can use bodyMatch",
         )),

@@ -42,8 +42,10 @@ pub(super) fn translate(
     if let Some(spec) = &rule.session {
         filters.push(
             session::of_rule(
+                context.view,
                 &context.route.meta,
                 rule.name.as_deref().unwrap_or(at),
+                &rule.backend_refs,
                 spec,
             )
             .map_err(|problem| problem.at(at))?,

@@ -23,6 +23,7 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
         sets_tls,
         hashes_backends,
         fails_over,
+        uses_standby,
         proxy_protocol,
     } = settings;
     let time = |ms: &Option<u32>| ms.map(|ms| format!("{ms} ms"));
@@ -42,6 +43,10 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
         (
             "failover",
             fails_over.map(|_| "to the other backendRefs of a rule".into()),
+        ),
+        (
+            "failoverTo",
+            uses_standby.map(|_| "also to those with the weight 0".into()),
         ),
         (
             "proxyProtocol",

@@ -295,12 +295,14 @@ fn data_of<'s>(need: &Need<'s, Target>, head: &RequestHead<'_>) -> Option<&'s Po
             .filter(|key| !key.is_empty())
             .map(|_| &step.keys),
         Need::Password(step) => Some(&step.users),
-        Need::Login(login) => Some(&login.spec.client),
+        Need::Login(login) => login.spec.client.as_ref(),
         Need::Token(step) => {
             let claims = credentials::claims(&step.find(head)?)?;
             let mut providers = step.spec.providers.iter();
             match &providers
-                .find(|provider| names_issuer(&claims["iss"], &provider.issuer))?
+                .find(|provider| {
+                    names_issuer(&claims, &provider.issuer, provider.tenants.as_deref())
+                })?
                 .keys
             {
                 KeySource::Data(key) => Some(key),
@@ -324,7 +326,7 @@ fn identity_of_token(
     };
     let mut providers = step.spec.providers.iter().zip(&step.providers);
     let Some((provider, (backend, headers))) =
-        providers.find(|(of, _)| names_issuer(&claims["iss"], &of.issuer))
+        providers.find(|(of, _)| names_issuer(&claims, &of.issuer, of.tenants.as_deref()))
     else {
         let details = format!("{source} does not list the issuer of the token");
         return Err(Outcome::refuse(Cause::Unauthenticated, &details));

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{Form, Migrated, full_name, ingress, output_of, service};
+use super::{Form, Migrated, config_map, full_name, ingress, output_of, secret, service};
 
 /// `SCHEME HOST PATH FLAGS...`, and texts that the response must contain. It must not contain those that begin with `!`.
 /// `{80}` is the port of the HTTP listener in a URL.
@@ -47,6 +47,14 @@ const CASES: &[(&str, &[&str])] = &[
     ("http canary /", &[r#""backend":"second""#]),
     ("http canary / -b a=b;beta=never", &[r#""backend":"main""#]),
     ("http canary / -b beta=never -H Beta:always", &[r#""backend":"second""#]),
+    ("http lonely /", &[r#""backend":"main""#]),
+    ("http lonely / -H Beta:always", &[r#""backend":"main""#]),
+    ("http uploads /status/503 -H X-Region:forged", &["x-served-by: edge", r#""x-region":"north""#, "!forged"]),
+    ("http uploads / -H X_Role:forged -H Proxy:forged -H X-Scheme:forged", &[r#""x-scheme":"http""#, r#""x-forwarded-scheme":"http""#, "!forged"]),
+    ("http uploads / -H X-Forwarded-For:192.0.2.1", &[r#""x-original-forwarded-for":"192.0.2.1""#, r#""x-forwarded-for":"127."#]),
+    ("http uploads / --interface 127.0.6.1", &[" 403"]),
+    ("http uploads / -A Evil/1.0", &[" 403"]),
+    ("http uploads / -A Wget/1.0", &[" 200"]),
     ("http portal /", &["x-frame-options: DENY", "x-robots-tag: noindex", "max-age=3600", r#""x-stage":"test""#, "!content-type:"]),
     ("http portal /metrics-old", &[" 403"]),
     ("http portal /a-long-path-of-the-ingress/.git/config", &[" 403"]),
@@ -86,6 +94,9 @@ fn ingresses() -> Vec<Value> {
         with_tls(simple("mutual", json!({"auth-tls-secret": "apps/clients"}))),
         simple("cors", json!({"enable-cors": "true", "cors-allow-origin": "https://app.test"})),
         simple("limited", json!({"limit-rpm": "1", "limit-burst-multiplier": "2"})),
+        simple("lonely", json!({})),
+        ingress("gone", "lonely", &["Prefix / empty"], &json!({"canary": "true", "canary-weight": "100", "canary-by-header": "Beta"})),
+        ingress("sticky-api", "sticky", &["Prefix /api main"], &json!({"affinity": "cookie", "session-cookie-name": "route"})),
         simple("sticky", json!({"affinity": "cookie", "session-cookie-name": "route", "session-cookie-max-age": "172800"})),
         simple("canary", json!({})),
         ingress("beta", "canary", &["Prefix / second"], &json!({"canary": "true", "canary-weight": "100", "canary-by-header": "Beta", "canary-by-cookie": "beta"})),
@@ -96,7 +107,7 @@ fn ingresses() -> Vec<Value> {
                 location = /dav { return 301 $scheme://$host/remote; }
                 location = /robots.txt { return 200 "User-agent: *\nDisallow: /\n"; }"#,
         })),
-        ingress("legacy", "portal", &["Prefix /legacy main"], &json!({"configuration-snippet": "if ($http_user_agent ~* scanner) { return 403; }"})),
+        ingress("legacy", "portal", &["Prefix /legacy main"], &json!({"configuration-snippet": "if ($http_user_agent !~* browser) { return 403; }"})),
         ingress("closed", "closed", &["Prefix /app main"], &json!({"server-snippet": "location ~ ^/ { deny all; }"})),
         ingress("slash", "slash", &["Prefix /app/ main"], &json!({})),
         ingress("old", "old", &["Exact /other main"], &json!({"permanent-redirect": "https://new.test/archive"})),
@@ -114,18 +125,37 @@ fn annotations_have_their_effects_in_served_ingresses() {
     check(Form::Original);
 }
 
+#[test]
+fn the_server_snippet_of_the_controller_applies_to_each_host_that_a_shard_decrypts() {
+    let passed = json!({"ssl-passthrough": "true"});
+    let ingresses = [ingress("plain", "plain", &["Prefix / main"], &json!({})), ingress("passed", "passed", &["Prefix / second"], &passed)];
+    let snippet = json!({"server-snippet": "location ~ /\\.env { deny all; }"});
+    let others = [service("main"), service("second"), config_map("ingress-nginx-controller", &snippet)];
+    let migrated = Migrated::serve(Form::Original, &ingresses, &others);
+    for (scheme, host, expected) in [("http", "plain", " 403"), ("https", "passed", r#""backend":"second""#)] {
+        let response = output_of(migrated.curl().args(["-i", &format!("{scheme}://{}/a/.env", full_name(host))]));
+        assert!(response.contains(expected), "{response}");
+    }
+}
+
 fn check(form: Form) {
-    let secret = |name, type_, data: Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": "apps", "name": name}, "type": type_, "stringData": data});
     let [server, client] = [full_name("*"), "client".into()]
         .map(|name| rcgen::generate_simple_self_signed([name]).unwrap());
     let mut others = Vec::from(["main", "second", "encrypted"].map(service));
     others.extend([
-        secret("certificate", "kubernetes.io/tls", json!({"tls.crt": server.cert.pem(), "tls.key": server.signing_key.serialize_pem()})),
-        secret("clients", "Opaque", json!({"ca.crt": client.cert.pem()})),
-        secret("users", "Opaque", json!({"auth": "ann:{PLAIN}secret"})),
+        secret("certificate", "kubernetes.io/tls", &json!({"tls.crt": server.cert.pem(), "tls.key": server.signing_key.serialize_pem()})),
+        secret("clients", "Opaque", &json!({"ca.crt": client.cert.pem()})),
+        secret("users", "Opaque", &json!({"auth": "ann:{PLAIN}secret"})),
+        config_map("ingress-nginx-controller", &json!({
+            "use-forwarded-headers": "true", "proxy-real-ip-cidr": "127.0.7.0/24", "add-headers": "apps/added", "proxy-set-headers": "apps/sent",
+            "block-cidrs": "127.0.6.0/24", "block-user-agents": "~*^evil,Wget",
+            "http-snippet": "map $uri $unused { default 0; }",
+        })),
+        config_map("added", &json!({"X-Served-By": "edge"})),
+        config_map("sent", &json!({"X-Region": "north", "X-Request-ID": "$req_id"})),
         json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ingress-nginx-controller"},
-            "data": {"use-forwarded-headers": "true", "proxy-real-ip-cidr": "127.0.7.0/24"},
+            "apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "apps", "name": "empty", "annotations": {"shardway.dev/endpoints": ""}},
+            "spec": {"ports": [{"name": "web", "port": 80}]},
         }),
     ]);
     let migrated = Migrated::serve(form, &ingresses(), &others);
@@ -162,6 +192,14 @@ fn check(form: Form) {
     });
     let failures = String::from_iter(failures);
     assert!(failures.is_empty(), "{failures}");
+
+    let urls = ["/", "/api"].map(|path| format!("http://{}{path}", full_name("sticky")));
+    let responses = output_of(migrated.curl().args(["-i", "-c", "cookies"]).args(urls));
+    assert_eq!(
+        responses.matches("set-cookie").count(),
+        1,
+        "one session has all paths: {responses}"
+    );
 
     let url = format!("http://{}/", full_name("limited"));
     let responses = output_of(migrated.curl().arg("-i").args([&url; 6]));

@@ -1,42 +1,29 @@
 //! Random sets of paths select the same backend in Shardway as in nginx with the locations that ingress-nginx writes.
 
 use std::cmp::Reverse;
-use std::fs;
-use std::process::{Child, Command};
+use std::process::Command;
 
-use perf_e2e::wait_for;
-use perf_testing::Counterpart;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use serde_json::json;
 
-use super::{Migrated, curl, full_name, ingress, output_of, service};
+use super::nginx::Nginx;
+use super::{Migrated, full_name, ingress, output_of, service};
 
 const HOSTS: usize = 24;
 const PATHS_OF_HOST: usize = 6;
 const TYPES: [&str; 3] = ["Exact", "Prefix", "ImplementationSpecific"];
 const LITERALS: &str = "/ /a /ab /a/b /a/bc /a/b/c /a.b /b /b/a /abc";
-const EXPRESSIONS: &str = r"/a(/|$)(.*) /.*/c /[ab]+$ /b|/c /a/. /.* /(a|b)/b /a\.b";
-const REQUESTS: &str = "/ /a /A /a/ /ab /abc /abcd /a/b /a/b/ /a/bc /a/bcd /a/b/c /A/B/C/d /a.b /axb /b /b/a /b/b /c /x/c";
+const EXPRESSIONS: &str =
+    r"/a(/|$)(.*) /.*/c /[ab]+$ /b|/c /a/. /.* /(a|b)/b /a\.b /u/.{1,3}/c /u/[a-z@.]+/c /u/[^@]+$";
+const REQUESTS: &str = "/ /a /A /a/ /ab /abc /abcd /a/b /a/b/ /a/bc /a/bcd /a/b/c /A/B/C/d /a.b /axb /b /b/a /b/b /c /x/c /u/a%20b/c /u/ab%20c/c /u/%C3%A9/c /u/a%40b.t/c /u/a%2Bb";
 
 /// The type, the path and the Service.
 type Path = (&'static str, &'static str, String);
 
-struct Nginx(Child);
-
-impl Drop for Nginx {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 #[test]
 fn paths_have_the_precedence_of_nginx() {
-    let Some(program) = Counterpart::Nginx.find() else {
-        return;
-    };
     let mut random = StdRng::seed_from_u64(32);
     let (mut ingresses, mut servers) = (Vec::new(), Vec::new());
     for number in 0..HOSTS {
@@ -71,30 +58,12 @@ fn paths_have_the_precedence_of_nginx() {
         &ingresses,
         &Vec::from_iter((0..PATHS_OF_HOST).map(|index| service(&format!("s{index}")))),
     );
-    let folder = migrated.folder.path();
-    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        .map(|name| format!("{name}_temp_path {name};"))
-        .concat();
-    let config = format!(
-        "daemon off; master_process off; user root; pid nginx.pid; error_log stderr crit; events {{}}
-        http {{ access_log off; server_names_hash_bucket_size 128; root none; {temporary} {} }}",
-        servers.concat()
-    );
-    fs::write(folder.join("nginx.conf"), config).unwrap();
-    let _nginx = Nginx(
-        Command::new(program)
-            .args(["-p", ".", "-c", "nginx.conf", "-e", "stderr"])
-            .current_dir(folder)
-            .spawn()
-            .unwrap(),
-    );
-    wait_for("nginx", || folder.join("nginx.pid").exists().then_some(()));
+    let Some(nginx) = Nginx::start(migrated.folder.path(), &servers.concat()) else {
+        return;
+    };
     for (number, server) in servers.iter().enumerate() {
         let host = full_name(&format!("h{number}"));
-        let expected = backends(
-            curl().args(["--unix-socket", "socket"]).current_dir(folder),
-            &host,
-        );
+        let expected = backends(&mut nginx.curl(), &host);
         assert!(
             expected.iter().any(|(_, backend)| backend.starts_with('s')),
             "{expected:?}"

@@ -6,7 +6,7 @@ use std::thread;
 use perf_e2e::wait_for;
 use serde_json::json;
 
-use super::{Form, Migrated, full_name, ingress, output_of, service};
+use super::{Form, Migrated, config_map, full_name, ingress, output_of, service};
 
 #[test]
 fn commands_name_the_ingress_and_its_annotation() {
@@ -203,4 +203,51 @@ fn a_wildcard_has_one_label_and_a_url_as_the_target_redirects() {
             );
         }
     }
+}
+
+#[test]
+fn the_config_map_decides_what_a_client_and_a_proxy_can_tell() {
+    let data = json!({"enable-real-ip": "true", "enable-underscores-in-headers": "true", "add-headers": "apps/added"});
+    let others = [
+        service("main"),
+        config_map("ingress-nginx-controller", &data),
+        config_map("added", &json!({"X-Version": "first"})),
+    ];
+    let served = Migrated::serve(
+        Form::Original,
+        &[ingress("shop", "a", &["Prefix / main"], &json!({}))],
+        &others,
+    );
+    let sent = "-HX-Forwarded-For:192.0.2.7 -HX-Forwarded-Proto:https -HX-Forwarded-Port:1234 -HX-Forwarded-Host:other.test -HX_Role:staff -HX_Scheme:forged";
+    let get = || {
+        output_of(
+            served
+                .curl()
+                .args(["-i", &format!("http://{}/", full_name("a"))])
+                .args(sent.split(' ')),
+        )
+    };
+    let response = get();
+    for (name, value) in [
+        ("for", "192.0.2.7"),
+        ("proto", "http"),
+        ("host", &full_name("a")),
+    ] {
+        assert!(
+            response.contains(&format!(r#""x-forwarded-{name}":"{value}""#)),
+            "{response}"
+        );
+    }
+    assert!(
+        response.contains("x_role")
+            && !response.contains(r#":"1234""#)
+            && !response.contains("forged"),
+        "{response}"
+    );
+    served
+        .up
+        .edit("others.yaml", |text| text.replace("first", "second"));
+    wait_for("the new header", || {
+        get().contains("x-version: second").then_some(())
+    });
 }

@@ -27,6 +27,8 @@ const OTHER_WORDS: &[&str] = &[
     "Ed25519", "Host", "Size",
     // Sections of `shardway plan`, its kind for an error without an object, and a value of `loadBalancing.scope`.
     "Problems", "Notes", "File", "Backends",
+    // Values of `failoverTo`, `ingressNginx.clientCertificate` and `claims[].type`.
+    "Weighted", "Names", "Wildcard",
     // Policies of other gateways.
     "AuthPolicy", "AuthorizationPolicy", "EnvoyExtensionPolicy", "RateLimitPolicy", "RequestAuthentication",
     // The name of a server.

@@ -16,7 +16,7 @@ use super::issuer::Issuer;
 use super::{Passage, Stop};
 use crate::cause::Cause;
 use crate::context::Connection;
-use crate::policy::{Data, Expected, KeySet, TokenError, Verified, unix_time, unverified_issuer};
+use crate::policy::{Data, Expected, KeySet, TokenError, Verified, unix_time, unverified_claims};
 use crate::policy_events::Event;
 use crate::quota::QuotaPart;
 use crate::request::call::CALL_BYTES;
@@ -132,14 +132,18 @@ impl Passage<'_> {
     ) -> Result<Arc<Identity>, Stop> {
         let connection = self.connection;
         let token = step.find(&self.head()).unwrap_or_default().into_owned();
-        let name = unverified_issuer(&token)
+        let unverified = unverified_claims(&token)
             .ok_or_else(|| invalid_token("the token is malformed, or has no iss"))?;
         let mut providers = step.spec.providers.iter().zip(&step.providers);
-        let found = providers.find(|(provider, _)| names_issuer(&name, &provider.issuer));
+        let found = providers.find(|(provider, _)| {
+            names_issuer(&unverified, &provider.issuer, provider.tenants.as_deref())
+        });
         let (provider, (backend, headers)) =
             found.ok_or_else(|| invalid_token("the issuer is unknown"))?;
         let expected = Expected {
             issuer: &provider.issuer,
+            tenants: provider.tenants.as_deref(),
+            needs_expiry: true,
             audiences: &provider.audiences,
             algorithms: &provider.algorithms,
             skew_secs: step.spec.clock_skew_secs.into(),
@@ -161,7 +165,7 @@ impl Passage<'_> {
                 let url = match url {
                     Some(url) => url.clone(),
                     None => issuer
-                        .discovery(&provider.issuer)
+                        .discovery(&provider.issuer, None)
                         .await
                         .ok_or(Cause::IssuerFailed)?
                         .keys_url

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_snapshot::config::{OidcLogin, TENANT_ID};
 use bytes::Bytes;
 use http::header::{ACCEPT, HOST, USER_AGENT};
 use http::{Request, Uri};
@@ -32,20 +33,45 @@ pub(super) struct Issuer {
 }
 
 impl Issuer {
-    /// The discovery document, if it belongs to this issuer.
-    pub(super) async fn discovery(&self, name: &str) -> Option<Arc<Discovery>> {
-        let url = format!(
-            "{}/.well-known/openid-configuration",
-            name.trim_end_matches('/')
-        );
+    /// The URLs for a login.
+    pub(super) async fn endpoints(&self, login: &OidcLogin) -> Option<Arc<Discovery>> {
+        let Some(urls) = login.options.endpoints.clone() else {
+            return self
+                .discovery(&login.issuer, login.options.discovery_url.as_deref())
+                .await;
+        };
+        Some(Arc::new(Discovery {
+            issuer: login.issuer.clone(),
+            keys_url: urls.keys,
+            authorization_url: Some(urls.authorization),
+            token_url: Some(urls.token),
+            userinfo_url: urls.user_info,
+            logout_url: urls.logout,
+            needs_secret_in_body: false,
+        }))
+    }
+
+    /// The discovery document, if it belongs to this issuer. Without a `url`, it is below the issuer.
+    pub(super) async fn discovery(&self, name: &str, url: Option<&str>) -> Option<Arc<Discovery>> {
+        let well_known = || {
+            format!(
+                "{}/.well-known/openid-configuration",
+                name.trim_end_matches('/')
+            )
+        };
+        let url = url.map_or_else(well_known, str::to_owned);
         let Content::Discovery(found) = self.document(&url, true, false).await? else {
             return None;
         };
         if found.issuer != name {
+            let fix = match found.issuer.contains(TENANT_ID) {
+                true => "in the policy, and set discoveryURL and tenants",
+                false => "in the policy",
+            };
             self.report(
                 &url,
                 &format!(
-                    "the document names the issuer {:.200?}; use exactly this value in the policy",
+                    "the document names the issuer {:.200?}; use exactly this value {fix}",
                     found.issuer
                 ),
             );

@@ -1,16 +1,19 @@
 //! The login with OpenID Connect: the authorization code flow with PKCE (OpenID Connect Core 1.0 section 3.1, RFC 7636).
 //!
 //! Shards store no login, so any shard can complete a login. A pending login is sealed in its parameter `state`, and one small cookie ties
-//! all pending logins to their browser. The cookie of a session has claims. Only with `forwardAccessToken`, further cookies have tokens.
+//! all pending logins to their browser. The cookie of a session has claims. Only if tokens are refreshed, further cookies have tokens.
 
 mod callback;
+mod failure;
 mod redeem;
 mod refresh;
 mod responses;
 mod sealed;
 mod session;
 mod tokens;
+mod user;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -60,11 +63,8 @@ impl<'a> Passage<'a> {
     }
 
     fn has_sealed_cookie(&mut self, login: &Login<BackendHandle>) -> bool {
-        self.prepare(login).is_ok_and(|prepared| {
-            let head = self.head();
-            let cookie = head.cookie(login.session_cookie_name(&head));
-            cookie.is_some_and(|cookie| prepared.sealer.open_session(cookie).is_some())
-        })
+        self.prepare(login)
+            .is_ok_and(|prepared| prepared.sealed_session(&self.head()).is_some())
     }
 
     /// Handles a request without a current session: renews its tokens, or takes its login one step further.
@@ -89,7 +89,7 @@ impl<'a> Passage<'a> {
             return Err(Cause::Unauthenticated.into());
         }
         let discovery = issuer
-            .discovery(&login.spec.issuer)
+            .endpoints(&login.spec)
             .await
             .ok_or(Cause::IssuerFailed)?;
         let query = head.query().map(|query| format!("?{query}"));
@@ -121,7 +121,7 @@ impl<'a> Passage<'a> {
     ) -> Result<Stop, Cause> {
         let (prepared, _waiting) = (self.prepare(login)?, self.reserve_wait_memory(namespace)?);
         let issuer = self.issuer(&login.namespace, login.backend.as_ref());
-        let discovery = issuer.discovery(&login.spec.issuer).await;
+        let discovery = issuer.endpoints(&login.spec).await;
         match login.own_path(&self.head()) {
             Some(LoginPath::Logout) => prepared.log_out(&self.head(), discovery.as_deref()),
             _ => {
@@ -140,9 +140,16 @@ impl<'a> Passage<'a> {
             return Err(Cause::PolicyFailed);
         }
         let (policies, table) = (&self.connection.worker.policies, self.table);
-        let data = policies
-            .data(&login.spec.client)
-            .ok_or(Cause::PolicyFailed)?;
+        let data = match &login.spec.client {
+            Some(key) => policies.data(key),
+            None => login.spec.options.public_client_id.clone().map(|id| {
+                Arc::new(Data::Credentials(PolicyData::OidcClient {
+                    id,
+                    secret: String::new(),
+                }))
+            }),
+        };
+        let data = data.ok_or(Cause::PolicyFailed)?;
         let sealer = Sealer::new(
             &self.gateway_secret()?,
             &login.id,
@@ -208,6 +215,11 @@ impl PreparedLogin<'_> {
                 ("code_challenge_method", "S256"),
             ],
         );
+        let further = login.spec.options.parameters.iter();
+        let url = with_parameters(
+            &url,
+            &Vec::from_iter(further.map(|one| (one.name.as_str(), one.value.as_str()))),
+        );
         // A request can be older than the browser's cookie. If it wrote its value back, tabs would overwrite each other without end.
         let cookie =
             is_new_browser.then(|| cookie(head, &name, &pending.browser, BROWSER_COOKIE_SECS));
@@ -225,18 +237,27 @@ impl PreparedLogin<'_> {
     ) -> Result<Stop, Cause> {
         let logins = self.logins.logging_out(head).chain([self.login]);
         let names = logins.flat_map(|login| {
-            login
-                .token_cookie_names(head)
-                .chain([login.session_cookie_name(head)])
+            let tokens = login.token_cookie_names(head).map(Cow::Borrowed);
+            tokens.chain(session::used_cookie_names(login, head, 1))
         });
         let cookies = BTreeSet::from_iter(names)
             .into_iter()
-            .map(|name| cookie(head, name, "", 0));
+            .map(|name| cookie(head, &name, "", 0));
         if let Some(url) = &self.login.spec.logout_url {
             return Ok(answered(redirect(url, cookies)?));
         }
         if let Some(url) = discovery.and_then(|discovery| discovery.logout_url.as_deref()) {
             let url = with_parameters(url, &[("client_id", client(&self.data)?.id)]);
+            let id_token = self
+                .sealed_session(head)
+                .and_then(|session| session.id_token);
+            let url = with_parameters(
+                &url,
+                id_token
+                    .as_deref()
+                    .map(|token| ("id_token_hint", token))
+                    .as_slice(),
+            );
             return Ok(answered(redirect(&url, cookies)?));
         }
         // A redirect to the application would log the user in again at once.

@@ -4,6 +4,7 @@
 
 use shard_proxy_table::step::{Login, RequestHead, Steps};
 
+use super::failure::IssuerError;
 use super::redeem::{Redeemed, redeem};
 use super::responses::{answered, redirect};
 use super::sealed::PendingLogin;
@@ -72,10 +73,11 @@ impl Passage<'_> {
         if has_session {
             return Ok(answered(redirect(&back, None)?));
         }
-        // RFC 9207.
-        if head
-            .parameter("iss")
-            .is_some_and(|name| name != login.spec.issuer)
+        // RFC 9207. An issuer with tenants has many names, which only the ID token proves.
+        if login.spec.options.tenants.is_none()
+            && head
+                .parameter("iss")
+                .is_some_and(|name| name != login.spec.issuer)
         {
             return Err(Cause::LoginFailed);
         }
@@ -87,23 +89,28 @@ impl Passage<'_> {
             {
                 return prepared.begin(&head, discovery, pending.start, pending.restarts + 1);
             }
-            (Some(error), _) if error == "access_denied" => return Err(Cause::Forbidden),
-            (error, _) => {
+            (code, _) => {
+                let (code, description) = (
+                    code.unwrap_or_default(),
+                    head.parameter("error_description"),
+                );
+                let error = IssuerError::new(&code, &description.unwrap_or_default(), &[]);
                 issuer.report(
                     &login.spec.issuer,
-                    &format!(
-                        "the browser has returned with the error {:.64?}",
-                        error.unwrap_or_default()
-                    ),
+                    &error.reason("the browser has returned"),
                 );
-                return Err(Cause::LoginFailed);
+                return Ok(error.page(if code == "access_denied" {
+                    Cause::Forbidden
+                } else {
+                    Cause::LoginFailed
+                }));
             }
         };
         // Otherwise, a link could log its visitor in as somebody else.
         let is_same_browser =
             head.cookie(&login.browser_cookie_name(&head)) == Some(pending.browser.as_bytes());
         let redeemed = match is_same_browser && unix_time() < pending.until {
-            true => {
+            true => Some(
                 redeem(
                     issuer,
                     discovery,
@@ -112,19 +119,27 @@ impl Passage<'_> {
                     &code,
                     &callback_url(login, &head),
                 )
-                .await?
-            }
-            false => Redeemed::Stale,
+                .await?,
+            ),
+            false => None,
         };
         match redeemed {
-            Redeemed::Session(session) => Ok(answered(redirect(
+            Some(Redeemed::Session(session)) => Ok(answered(redirect(
                 &back,
                 prepared.session_cookies(&head, &session)?,
             )?)),
-            Redeemed::Stale if pending.restarts < RESTARTS_MAX => {
+            Some(Redeemed::Refused(error)) => Ok(error.page(Cause::IssuerFailed)),
+            _ if pending.restarts < RESTARTS_MAX => {
                 prepared.begin(&head, discovery, pending.start, pending.restarts + 1)
             }
-            Redeemed::Stale => Err(Cause::LoginFailed),
+            Some(Redeemed::Stale(error)) => {
+                issuer.report(
+                    &login.spec.issuer,
+                    &error.reason("the token endpoint has refused each code"),
+                );
+                Ok(error.page(Cause::LoginFailed))
+            }
+            None => Err(Cause::LoginFailed),
         }
     }
 }

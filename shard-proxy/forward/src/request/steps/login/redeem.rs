@@ -1,4 +1,4 @@
-//! Exchanges the code of a login for a session. Source: OpenID Connect Core 1.0 sections 3.1.3 and 5.3.
+//! Exchanges the code of a login for a session. Source: OpenID Connect Core 1.0 section 3.1.3.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{Method, Request};
 use serde_json::Value;
 use shard_proxy_table::head::Response;
-use shard_proxy_table::step::WantedClaims;
 
+use super::failure::IssuerError;
 use super::sealed::PendingLogin;
 use super::session::Session;
 use super::tokens::tokens_in;
+use super::user::UserSource;
 use super::{PreparedLogin, client};
 use crate::cause::Cause;
-use crate::policy::{Discovery, Expected, unix_time};
-use crate::request::steps::authenticate::{reason, verify_remotely};
+use crate::policy::{Discovery, unix_time};
 use crate::request::steps::issuer::Issuer;
-
-/// Tolerance for the clock of the issuer.
-const SKEW_SECS: u64 = 60;
 
 /// The credentials of Shardway at the issuer.
 pub(super) struct Client<'a> {
     pub(super) id: &'a str,
+    /// Empty for a public client.
     pub(super) secret: &'a str,
 }
 
 pub(super) enum Redeemed {
     Session(Session),
     /// The code is used or too old. A new login can succeed.
-    Stale,
+    Stale(IssuerError),
+    /// The issuer refuses the client. The log has the reason.
+    Refused(IssuerError),
 }
 
 /// # Errors
@@ -59,82 +59,56 @@ pub(super) async fn redeem(
     let tokens = request_tokens(issuer, discovery, &client, &form)
         .await
         .map_err(|reason| fail(&reason))?;
-    let token = match (tokens["id_token"].as_str(), tokens["error"].as_str()) {
-        (Some(token), None) => token,
-        (_, Some("invalid_grant")) => return Ok(Redeemed::Stale),
-        (_, error) => {
-            return Err(fail(&format!(
-                "the response has no ID token, and the error {:.64?}",
-                error.unwrap_or_default()
-            )));
+    if tokens["error"].is_string() {
+        let error =
+            IssuerError::of_response(&tokens, &[client.secret, code, &pending.code_verifier()]);
+        if tokens["error"] == "invalid_grant" {
+            return Ok(Redeemed::Stale(error));
         }
-    };
-    let expected = Expected {
-        issuer: &discovery.issuer,
-        audiences: &[client.id.to_owned()],
-        algorithms: &[],
-        skew_secs: SKEW_SECS,
-    };
-    let verified =
-        verify_remotely(issuer, &discovery.keys_url, token.as_bytes(), &expected).await?;
-    let (mut claims, ..) = verified.map_err(|error| fail(reason(error)))?;
-    let is_ours = claims["nonce"] == pending.nonce()
-        && claims.get("azp").is_none_or(|party| party == client.id);
-    if !is_ours || !claims["sub"].is_string() {
-        return Err(fail("the ID token has no sub, or belongs to another login"));
+        issuer.report(
+            &discovery.issuer,
+            &error.reason("the token endpoint has answered"),
+        );
+        return Ok(Redeemed::Refused(error));
     }
     let login = prepared.login;
-    let mut wanted = prepared
+    let source = UserSource {
+        issuer,
+        discovery,
+        login: &login.spec,
+        client_id: client.id,
+    };
+    let id_token = tokens["id_token"]
+        .as_str()
+        .ok_or_else(|| fail("the response has no ID token"))?;
+    let claims = source
+        .id_token(id_token)
+        .await
+        .map_err(|reason| fail(&reason))?;
+    if claims["nonce"] != pending.nonce() {
+        return Err(fail("the ID token belongs to another login"));
+    }
+    let wanted = prepared
         .logins
         .wanted_claims(login, &pending.start.claim_namespaces);
-    // Many issuers put only the subject into the ID token.
-    if let (Some(url), Some(token)) = (&discovery.userinfo_url, tokens["access_token"].as_str())
-        && wanted.lacks_any(&claims)
-        && let Err(reason) = add_user_info(issuer, url, token, &wanted, &mut claims).await
-    {
-        issuer.report(url, &reason);
-        // A rule could deny one of the missing claims.
-        if wanted.lacks_required(&claims) {
-            return Err(Cause::IssuerFailed);
-        }
-        wanted.drop_unknown(&claims);
-    }
-    let tokens = login
-        .spec
-        .forwards_access_token
-        .then(|| tokens_in(&tokens).ok_or_else(|| fail("the response has no access token")));
-    Ok(Redeemed::Session(Session {
-        claims: wanted.select(&claims),
+    let claims = source
+        .session_claims(wanted, claims, tokens["access_token"].as_str())
+        .await;
+    let mut session = Session {
+        claims: claims.ok_or(Cause::IssuerFailed)?,
         until: unix_time() + u64::from(login.spec.lifetime_secs),
-        tokens: tokens.transpose()?.map(Arc::new),
-    }))
-}
-
-/// Adds the claims that the ID token lacks.
-async fn add_user_info(
-    issuer: &Issuer,
-    url: &str,
-    access_token: &str,
-    wanted: &WantedClaims<'_>,
-    claims: &mut Value,
-) -> Result<(), String> {
-    let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
-    let response = issuer.call(url, request, Bytes::new()).await?;
-    // Entra ID always refuses an access token that was requested for another API.
-    if matches!(response.status().as_u16(), 401 | 403) {
-        wanted.withhold_absent(claims);
-        return Ok(());
+        id_token: login
+            .spec
+            .options
+            .keeps_id_token
+            .then(|| id_token.to_owned()),
+        tokens: None,
+    };
+    if login.spec.keeps_tokens() {
+        let tokens = tokens_in(&tokens).ok_or_else(|| fail("the response has no access token"))?;
+        session.set_tokens(Arc::new(tokens));
     }
-    let user = json_of(&response)?;
-    let user = user
-        .as_object()
-        .filter(|user| user.get("sub") == claims.get("sub"));
-    for (name, value) in user.ok_or("the UserInfo endpoint has not described this user")? {
-        if claims.get(name).is_none() {
-            claims[name] = value.clone();
-        }
-    }
-    Ok(())
+    Ok(Redeemed::Session(session))
 }
 
 /// Calls the token endpoint. Source: RFC 6749 section 2.3.1.
@@ -154,7 +128,10 @@ pub(super) async fn request_tokens(
     };
     let response = call(discovery.needs_secret_in_body).await?;
     // The document does not say for which method this client is registered, and some issuers do not decode the secret in the header.
-    match response["error"] == "invalid_client" && !discovery.needs_secret_in_body {
+    match response["error"] == "invalid_client"
+        && !discovery.needs_secret_in_body
+        && !client.secret.is_empty()
+    {
         true => call(true).await,
         false => Ok(response),
     }
@@ -168,7 +145,9 @@ fn token_request(
     let mut request = Request::builder().method(Method::POST);
     let mut body = form_urlencoded::Serializer::new(String::new());
     body.extend_pairs(form);
-    if has_secret_in_body {
+    if client.secret.is_empty() {
+        body.append_pair("client_id", client.id);
+    } else if has_secret_in_body {
         body.extend_pairs([("client_id", client.id), ("client_secret", client.secret)]);
     } else {
         let [id, secret] = [client.id, client.secret]
@@ -183,7 +162,7 @@ fn token_request(
     (request.header(CONTENT_LENGTH, body.len()), body.into())
 }
 
-fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
+pub(super) fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
     let status = response.status().as_u16();
     if status == 429 || status >= 500 {
         return Err(format!("the response has status {status}"));

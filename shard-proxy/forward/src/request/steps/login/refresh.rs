@@ -1,17 +1,22 @@
-//! Renews the access token of a session. Source: RFC 6749 section 6.
+//! Renews the access token and the claims of a session. Source: RFC 6749 section 6, OpenID Connect Core 1.0 section 12.2.
 
 use std::sync::Arc;
 
 use http::header::{CACHE_CONTROL, SET_COOKIE};
-use shard_proxy_table::step::Identity;
+use serde_json::Value;
+use shard_proxy_table::step::{Identity, SessionClaims};
 
-use super::redeem::{Client, request_tokens};
+use super::failure::IssuerError;
+use super::redeem::request_tokens;
+use super::session::{Session, covers};
 use super::tokens::tokens_in;
+use super::user::UserSource;
 use super::{PreparedLogin, client};
+use crate::GatewayTable;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::header_change::{Action, HeaderChange};
-use crate::policy::{Refreshed, Tokens, unix_time};
+use crate::policy::{Data, Refreshed, Tokens, unix_time};
 use crate::policy_events::Event;
 use crate::request::steps::issuer::Issuer;
 use crate::request::steps::{Chain, Passage};
@@ -33,8 +38,11 @@ impl Passage<'_> {
             return Ok(Some(session.into_identity(prepared.login)));
         };
         for _ in 0..REFRESHES_MAX {
-            match self.refresh(prepared, &tokens, chain.namespace).await {
-                Refreshed::Renewed(renewed) => tokens = renewed,
+            match self.refresh(prepared, &session, &tokens, chain).await {
+                Refreshed::Renewed(renewed, claims) => {
+                    tokens = renewed;
+                    session.claims = claims.map_or(session.claims, Arc::unwrap_or_clone);
+                }
                 _ if unix_time() < tokens.expires_at => {
                     return Ok(Some(session.into_identity(prepared.login)));
                 }
@@ -42,10 +50,17 @@ impl Passage<'_> {
                 Refreshed::Failed => return Err(Cause::IssuerFailed),
             }
             if unix_time() < tokens.expires_at {
-                session.tokens = Some(tokens);
-                let cookies = prepared.token_cookies(&self.head(), &session)?;
+                session.set_tokens(tokens);
+                let cookies = prepared.session_cookies(&self.head(), &session)?;
                 self.set_cookies(cookies)?;
-                return Ok(Some(session.into_identity(prepared.login)));
+                // A request for another rule can have chosen the claims.
+                let is_covered = covers(
+                    prepared.logins,
+                    &session.claims.coverage,
+                    chain,
+                    &self.head(),
+                );
+                return Ok(is_covered.then(|| session.into_identity(prepared.login)));
             }
         }
         Ok(None)
@@ -54,8 +69,9 @@ impl Passage<'_> {
     async fn refresh(
         &self,
         prepared: &PreparedLogin<'_>,
+        session: &Session,
         tokens: &Tokens,
-        namespace: &str,
+        chain: Chain<'_>,
     ) -> Refreshed {
         let (Connection { worker, queue, .. }, login) = (self.connection, prepared.login);
         let Some(refresh_token) = tokens.refresh.clone() else {
@@ -67,18 +83,27 @@ impl Passage<'_> {
             .update(&tokens.expires_at.to_le_bytes())
             .update(refresh_token.as_bytes())
             .finalize();
-        let issuer = self.issuer(&login.namespace, login.backend.as_ref());
-        let (name, data) = (login.spec.issuer.clone(), Arc::clone(&prepared.data));
+        let covered = prepared.logins.covered_namespaces(&session.claims.coverage);
+        let refresh = Refresh {
+            issuer: self.issuer(&login.namespace, login.backend.as_ref()),
+            table: self.connection.gateway.table.load_full(),
+            tag: login.tag.clone(),
+            id: login.id,
+            data: Arc::clone(&prepared.data),
+            subject: session.subject().to_owned(),
+            namespaces: covered.chain(chain.claim_namespaces).cloned().collect(),
+        };
         let call = Box::pin(async move {
-            match client(&data) {
-                Ok(client) => call_issuer(&issuer, &name, &client, refresh_token).await,
-                Err(_) => Refreshed::Failed,
-            }
+            refresh
+                .call(refresh_token)
+                .await
+                .unwrap_or(Refreshed::Failed)
         });
-        let shared = worker
-            .policies
-            .refreshes
-            .share(key, queue.tenant.id.clone(), namespace, call);
+        let shared =
+            worker
+                .policies
+                .refreshes
+                .share(key, queue.tenant.id.clone(), chain.namespace, call);
         shared.await.unwrap_or_else(|| {
             worker.policies.events.count(Event::RefreshesFull);
             Refreshed::Failed
@@ -104,43 +129,72 @@ impl Passage<'_> {
     }
 }
 
-async fn call_issuer(
-    issuer: &Issuer,
-    name: &str,
-    client: &Client<'_>,
-    refresh_token: String,
-) -> Refreshed {
-    let Some(discovery) = issuer.discovery(name).await else {
-        return Refreshed::Failed;
-    };
-    let form = [
-        ("grant_type", "refresh_token"),
-        ("refresh_token", &refresh_token),
-    ];
-    let response = match request_tokens(issuer, &discovery, client, &form).await {
-        Ok(response) => response,
-        Err(reason) => {
-            issuer.report(name, &reason);
-            return Refreshed::Failed;
+/// What a refresh needs. It has its own task, so it can outlive the request.
+struct Refresh {
+    issuer: Issuer,
+    table: Arc<GatewayTable>,
+    /// The tag and the id of the login.
+    tag: String,
+    id: [u8; 32],
+    data: Arc<Data>,
+    subject: String,
+    /// The new claims must cover them.
+    namespaces: Vec<String>,
+}
+
+impl Refresh {
+    /// `None` if a later attempt can succeed.
+    async fn call(&self, refresh_token: String) -> Option<Refreshed> {
+        let (issuer, client, logins) =
+            (&self.issuer, client(&self.data).ok()?, self.table.logins()?);
+        let login = logins.get(&self.tag).filter(|login| login.id == self.id)?;
+        let report = |reason: &str| issuer.report(&login.spec.issuer, reason);
+        let discovery = issuer.endpoints(&login.spec).await?;
+        let form = [
+            ("grant_type", "refresh_token"),
+            ("refresh_token", &refresh_token),
+        ];
+        let response: Value = request_tokens(issuer, &discovery, &client, &form)
+            .await
+            .inspect_err(|reason| report(reason))
+            .ok()?;
+        let Some(mut tokens) = tokens_in(&response) else {
+            // Issuers use several errors for a refresh token that has ended. A new login resolves or reports each of them.
+            if response["error"] != "invalid_grant" {
+                let error = IssuerError::of_response(&response, &[client.secret, &refresh_token]);
+                report(&error.reason("a refresh has ended"));
+            }
+            return Some(Refreshed::Refused);
+        };
+        tokens.refresh.get_or_insert(refresh_token);
+        let source = UserSource {
+            issuer,
+            discovery: &discovery,
+            login: &login.spec,
+            client_id: client.id,
+        };
+        // The issuer may not accept the old refresh token again. So if the new claims are not available, the old ones stay.
+        let mut claims = None;
+        if let Some(token) = response["id_token"].as_str() {
+            match source.id_token(token).await {
+                Ok(all) if all["sub"] != self.subject => return Some(Refreshed::Refused),
+                Ok(all) => {
+                    let wanted = logins.wanted_claims(login, &self.namespaces);
+                    claims = source
+                        .session_claims(wanted, all, Some(&tokens.access))
+                        .await;
+                }
+                Err(reason) => report(&reason),
+            }
         }
-    };
-    let Some(mut tokens) = tokens_in(&response) else {
-        // Issuers use several errors for a refresh token that has ended. A new login resolves or reports each of them.
-        if response["error"] != "invalid_grant" {
-            issuer.report(
-                name,
-                &format!(
-                    "a refresh has ended with the error {:.64?}",
-                    response["error"].as_str().unwrap_or_default()
-                ),
-            );
+        if tokens.bytes() > Tokens::BYTES_MAX
+            || claims
+                .as_ref()
+                .is_some_and(|claims| claims.bytes() > SessionClaims::BYTES_MAX)
+        {
+            return Some(Refreshed::Refused);
         }
-        return Refreshed::Refused;
-    };
-    tokens.refresh.get_or_insert(refresh_token);
-    if tokens.bytes() > Tokens::BYTES_MAX {
-        return Refreshed::Refused;
+        issuer.worker.policies.events.count(Event::TokenRefreshed);
+        Some(Refreshed::Renewed(Arc::new(tokens), claims.map(Arc::new)))
     }
-    issuer.worker.policies.events.count(Event::TokenRefreshed);
-    Refreshed::Renewed(Arc::new(tokens))
 }

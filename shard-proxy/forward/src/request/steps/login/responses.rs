@@ -11,6 +11,9 @@ use crate::respond;
 use crate::response_body::ResponseBody;
 
 pub(super) fn with_parameters(url: &str, parameters: &[(&str, &str)]) -> String {
+    if parameters.is_empty() {
+        return url.to_owned();
+    }
     let query = form_urlencoded::Serializer::new(String::new())
         .extend_pairs(parameters)
         .finish();

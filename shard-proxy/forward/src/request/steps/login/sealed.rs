@@ -9,6 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 use shard_proxy_table::step::SessionClaims;
 
+use super::session::Session;
 use crate::policy::Tokens;
 
 const RANDOM_BYTES: usize = 16;
@@ -77,18 +78,27 @@ impl Sealer {
         Some(Self(LessSafeKey::new(key)))
     }
 
-    pub(super) fn seal_session(&self, session: &SessionClaims, until: u64) -> Option<String> {
-        self.seal(
-            b"session",
-            &json!([session.claims, session.coverage, until]),
-        )
+    /// Without its tokens.
+    pub(super) fn seal_session(&self, session: &Session) -> Option<String> {
+        let SessionClaims { claims, coverage } = &session.claims;
+        // Shards below level 4 open only the three fields.
+        let fields = match &session.id_token {
+            None => json!([claims, coverage, session.until]),
+            Some(token) => json!([claims, coverage, session.until, token]),
+        };
+        self.seal(b"session", &fields)
     }
 
-    /// The claims, and the Unix time at which the session ends.
-    pub(super) fn open_session(&self, text: &[u8]) -> Option<(SessionClaims, u64)> {
-        let (claims, coverage, until) =
-            serde_json::from_slice(&self.open(b"session", text)?).ok()?;
-        Some((SessionClaims { claims, coverage }, until))
+    pub(super) fn open_session(&self, text: &[u8]) -> Option<Session> {
+        let mut fields: Vec<Value> = serde_json::from_slice(&self.open(b"session", text)?).ok()?;
+        fields.resize(4, Value::Null);
+        let (claims, coverage, until, id_token) = serde_json::from_value(fields.into()).ok()?;
+        Some(Session {
+            claims: SessionClaims { claims, coverage },
+            until,
+            id_token,
+            tokens: None,
+        })
     }
 
     /// They open only beside a session of the same subject.

@@ -1,5 +1,6 @@
 //! Reads a session from the cookies of a request, and writes these cookies.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use api::ShardId;
@@ -16,13 +17,17 @@ use crate::upstream::BackendHandle;
 
 /// Browsers silently drop a cookie above 4 KiB with its name and attributes (RFC 6265 section 6.1). The login would then begin again and again.
 const VALUE_BYTES_MAX: usize = 3980;
+/// Among the claims of a session: the end of the access token with which they came. Earlier releases ignore it there.
+const CLAIMS_UNTIL: &str = "_tokens_until";
 
 /// A user who has logged in.
 pub(super) struct Session {
     pub(super) claims: SessionClaims,
     /// Unix time at which it ends.
     pub(super) until: u64,
-    /// Only with `forwardAccessToken`.
+    /// Only with `logoutWithIDToken`.
+    pub(super) id_token: Option<String>,
+    /// Only if the login keeps them.
     pub(super) tokens: Option<Arc<Tokens>>,
 }
 
@@ -34,6 +39,14 @@ impl Session {
             .map_or(self.until, |tokens| due_at(tokens, shard).min(self.until))
     }
 
+    /// Sets the tokens that have come with the claims.
+    pub(super) fn set_tokens(&mut self, tokens: Arc<Tokens>) {
+        self.claims
+            .claims
+            .insert(CLAIMS_UNTIL.into(), tokens.expires_at.into());
+        self.tokens = Some(tokens);
+    }
+
     pub(super) fn subject(&self) -> &str {
         self.claims
             .claims
@@ -43,7 +56,11 @@ impl Session {
     }
 
     pub(super) fn into_identity(self, login: &Login<BackendHandle>) -> Arc<Identity> {
-        let access_token = self.tokens.as_ref().map(|tokens| tokens.access.as_str());
+        let access_token = self
+            .tokens
+            .as_ref()
+            .filter(|_| login.spec.forwards_access_token)
+            .map(|tokens| tokens.access.as_str());
         Arc::new(Identity::of_session(
             self.claims.claims.into(),
             self.claims.coverage,
@@ -64,10 +81,7 @@ impl Passage<'_> {
         let logins = self.table.logins().ok_or(Cause::PolicyFailed)?;
         let secret = self.gateway_secret()?;
         let head = self.head();
-        let (Some(cookie), None) = (
-            head.cookie(login.session_cookie_name(&head)),
-            login.own_path(&head),
-        ) else {
+        let (Some(cookie), None) = (joined_cookies(login, &head), login.own_path(&head)) else {
             return Ok(None);
         };
         // All that the seal depends on, except the Secret of the client, with which the entry ends.
@@ -75,7 +89,7 @@ impl Passage<'_> {
         let tokens = login
             .token_cookie_names(&head)
             .map_while(|name| head.cookie(name));
-        for part in [&secret.0, host.as_bytes(), cookie]
+        for part in [&secret.0, host.as_bytes(), &cookie]
             .into_iter()
             .chain(tokens)
         {
@@ -83,7 +97,13 @@ impl Passage<'_> {
         }
         let digest = hasher.finalize();
         if let Some(identity) = connection.worker.identities.find(&digest) {
-            return Ok(covers(logins, &identity.coverage, chain, &head).then_some(identity));
+            return Ok(covers(
+                logins,
+                identity.coverage.as_deref().unwrap_or_default(),
+                chain,
+                &head,
+            )
+            .then_some(identity));
         }
         let prepared = self.prepare(login)?;
         let Some(session) = prepared.session_for(&self.head(), chain) else {
@@ -92,7 +112,11 @@ impl Passage<'_> {
         let verified = Verified {
             until: session.current_until(connection.worker.config.shard),
             value: session.into_identity(login),
-            by: Some(Arc::downgrade(&prepared.data) as _),
+            by: login
+                .spec
+                .client
+                .is_some()
+                .then(|| Arc::downgrade(&prepared.data) as _),
             bytes: hasher.count() as usize,
         };
         Ok((unix_time() < verified.until)
@@ -107,34 +131,40 @@ impl PreparedLogin<'_> {
             .filter(|session| covers(self.logins, &session.claims.coverage, chain, head))
     }
 
+    /// The session of a request without its tokens. It can have ended.
+    pub(super) fn sealed_session(&self, head: &RequestHead<'_>) -> Option<Session> {
+        self.sealer.open_session(&joined_cookies(self.login, head)?)
+    }
+
     /// The session of a request. Its access token can have expired.
     pub(super) fn session(&self, head: &RequestHead<'_>) -> Option<Session> {
-        let (claims, until) = self
-            .sealer
-            .open_session(head.cookie(self.login.session_cookie_name(head))?)?;
-        if unix_time() >= until {
-            return None;
-        }
-        let mut session = Session {
-            claims,
-            until,
-            tokens: None,
-        };
-        if self.login.spec.forwards_access_token {
+        let mut session = self
+            .sealed_session(head)
+            .filter(|session| unix_time() < session.until)?;
+        if self.login.spec.keeps_tokens() {
             let parts = Vec::from_iter(
                 self.login
                     .token_cookie_names(head)
                     .map_while(|name| head.cookie(name)),
             );
-            session.tokens = Some(Arc::new(
-                self.sealer
-                    .open_tokens(&parts.concat(), session.subject())?,
-            ));
+            let mut tokens = self
+                .sealer
+                .open_tokens(&parts.concat(), session.subject())?;
+            // Otherwise, a client could keep old claims beside new tokens.
+            if let Some(until) = session
+                .claims
+                .claims
+                .get(CLAIMS_UNTIL)
+                .and_then(|until| until.as_u64())
+            {
+                tokens.expires_at = tokens.expires_at.min(until);
+            }
+            session.tokens = Some(Arc::new(tokens));
         }
         Some(session)
     }
 
-    /// The values of `Set-Cookie` for a new session.
+    /// The values of `Set-Cookie` for a new or renewed session. They remove the cookies that only a larger one has needed.
     pub(super) fn session_cookies(
         &self,
         head: &RequestHead<'_>,
@@ -142,23 +172,21 @@ impl PreparedLogin<'_> {
     ) -> Result<Vec<String>, Cause> {
         let sealed = self
             .sealer
-            .seal_session(&session.claims, session.until)
+            .seal_session(session)
             .ok_or(Cause::PolicyFailed)?;
-        if sealed.len() > VALUE_BYTES_MAX {
-            return Err(Cause::SessionTooLarge);
-        }
+        let names = used_cookie_names(self.login, head, sealed.len().div_ceil(VALUE_BYTES_MAX));
         let mut cookies = self.token_cookies(head, session)?;
-        cookies.push(cookie(
+        cookies.extend(split(
             head,
-            self.login.session_cookie_name(head),
+            names,
             &sealed,
             self.login.spec.lifetime_secs.into(),
-        ));
+        )?);
         Ok(cookies)
     }
 
     /// The values of `Set-Cookie` for the tokens. They remove the cookies that only larger tokens have needed.
-    pub(super) fn token_cookies(
+    fn token_cookies(
         &self,
         head: &RequestHead<'_>,
         session: &Session,
@@ -170,24 +198,80 @@ impl PreparedLogin<'_> {
             .sealer
             .seal_tokens(tokens, session.subject())
             .ok_or(Cause::PolicyFailed)?;
-        let (mut rest, seconds) = (sealed.as_str(), session.until.saturating_sub(unix_time()));
-        let cookies = Vec::from_iter(self.login.token_cookie_names(head).map(|name| {
-            let part;
-            (part, rest) = rest.split_at(rest.len().min(VALUE_BYTES_MAX));
-            cookie(head, name, part, if part.is_empty() { 0 } else { seconds })
-        }));
-        let fits = rest.is_empty() && tokens.bytes() <= Tokens::BYTES_MAX;
-        fits.then_some(cookies).ok_or(Cause::SessionTooLarge)
+        if tokens.bytes() > Tokens::BYTES_MAX {
+            return Err(Cause::SessionTooLarge);
+        }
+        split(
+            head,
+            self.login.token_cookie_names(head),
+            &sealed,
+            session.until.saturating_sub(unix_time()),
+        )
     }
 }
 
+/// The names of the first `needed` cookies of a session, and of the further ones that a request has.
+pub(super) fn used_cookie_names<'l>(
+    login: &'l Login<BackendHandle>,
+    head: &RequestHead<'_>,
+    needed: usize,
+) -> Vec<Cow<'l, str>> {
+    let names = login.session_cookie_names(head).enumerate();
+    let used = names.filter(|(position, name)| *position < needed || head.cookie(name).is_some());
+    used.map(|(_, name)| name).collect()
+}
+
+/// The sealed session. Only a full cookie has a successor.
+fn joined_cookies<'h>(
+    login: &Login<BackendHandle>,
+    head: &'h RequestHead<'_>,
+) -> Option<Cow<'h, [u8]>> {
+    let mut names = login.session_cookie_names(head);
+    let mut joined = Cow::Borrowed(head.cookie(&names.next()?)?);
+    while joined.len() % VALUE_BYTES_MAX == 0
+        && let Some(part) = names.next().and_then(|name| head.cookie(&name))
+    {
+        joined.to_mut().extend_from_slice(part);
+    }
+    Some(joined)
+}
+
+/// The values of `Set-Cookie` that spread a text over cookies, and remove the remaining ones.
+fn split(
+    head: &RequestHead<'_>,
+    names: impl IntoIterator<Item = impl AsRef<str>>,
+    mut rest: &str,
+    seconds: u64,
+) -> Result<Vec<String>, Cause> {
+    let cookies = Vec::from_iter(names.into_iter().map(|name| {
+        let part;
+        (part, rest) = rest.split_at(rest.len().min(VALUE_BYTES_MAX));
+        cookie(
+            head,
+            name.as_ref(),
+            part,
+            if part.is_empty() { 0 } else { seconds },
+        )
+    }));
+    rest.is_empty()
+        .then_some(cookies)
+        .ok_or(Cause::SessionTooLarge)
+}
+
 /// Scripts cannot log in. So a page also needs the claims for the other rules of its namespace, and loading it again repairs its scripts.
-fn covers(
+/// A script needs only the claims that can refuse it.
+pub(super) fn covers(
     logins: &Logins<BackendHandle>,
     coverage: &[u64],
     chain: Chain<'_>,
     head: &RequestHead<'_>,
 ) -> bool {
-    logins.is_covered(chain.claim_namespaces, coverage)
-        && (logins.is_covered(&[chain.namespace], coverage) || !head.is_navigation())
+    let is_complete = logins.is_covered(chain.claim_namespaces, coverage);
+    if is_complete && logins.is_covered(&[chain.namespace], coverage) {
+        return true;
+    }
+    let has_denials = chain
+        .policies
+        .is_some_and(|policies| policies.denials.iter().all(|id| coverage.contains(id)));
+    !head.is_navigation() && (is_complete || has_denials)
 }
