@@ -265,7 +265,7 @@ pub struct ClaimHeader {
 /// The authorization code flow of OpenID Connect, with PKCE.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.secretRef) != has(self.publicClientID)", "set either secretRef or publicClientID"))]
+#[x_kube(validation = ("has(self.secretRef) || has(self.clientID)", "set secretRef; for a client without a secret, set clientID"))]
 #[x_kube(validation = ("!(has(self.discoveryURL) && has(self.endpoints))", "set either discoveryURL or endpoints"))]
 pub struct Oidc {
     /// The URL of the issuer, with https, or with http if backendRef is set.
@@ -285,10 +285,10 @@ pub struct Oidc {
     pub tenants: Vec<String>,
     /// It has the keys client-id and client-secret.
     pub secret_ref: Option<SecretRef>,
-    /// The ID of a client without a secret.
-    #[serde(rename = "publicClientID")]
+    /// It replaces the key client-id. Without secretRef, the client is public.
+    #[serde(rename = "clientID")]
     #[schemars(pattern("^[ -~]{1,256}$"))]
-    pub public_client_id: Option<String>,
+    pub client_id: Option<String>,
     /// Further parameters of the authorization request, such as access_type, audience or prompt.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -450,8 +450,8 @@ pub struct ExtAuth {
         pattern("^[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?$")
     )]
     pub host: Option<String>,
-    /// Precedes the path of the request, as in Envoy. The call has the method of the request.
-    #[schemars(length(max = 1024), pattern(PATH))]
+    /// Precedes the path of the request, as in Envoy. It can end with the start of a query, such as ?path=. The call has the method of the request.
+    #[schemars(length(max = 1024), pattern("^/[-A-Za-z0-9/._~!$&'()*+,;=:@%?]*$"))]
     pub path_prefix: Option<String>,
     /// The statuses that allow a request: Only200, or Any2xx, which is the default with path.
     #[schemars(extend("enum" = ["Only200", "Any2xx"]))]

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, TargetRef, TargetSelector};
-use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
+use crate::route_filter::LongHeader;
+use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, HEADER_VALUE};
 
 /// Each field is merged separately, and as a whole.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -43,7 +44,7 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages) || has(self.responseHeaders)", "set or disable at least one field"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy that selects routes cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("has(self.targetRefs) || has(self.targetSelectors)", "set targetRefs or targetSelectors"))]
@@ -65,7 +66,7 @@ pub struct TrafficPolicySpec {
     #[schemars(
         length(min = 1, max = 16),
         inner(pattern(
-            "^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages)$"
+            "^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -87,6 +88,26 @@ pub struct TrafficPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 16))]
     pub error_pages: Vec<ErrorPage>,
+    /// Changes the headers of all responses of the targets, also of errors, after the filters of the rule.
+    pub response_headers: Option<ResponseHeaders>,
+}
+
+/// As the filter ResponseHeaderModifier.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ResponseHeaders {
+    /// They replace the headers with their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub set: Vec<LongHeader>,
+    /// They follow the headers with their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub add: Vec<LongHeader>,
+    /// Names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(pattern(HEADER_NAME)))]
+    pub remove: Vec<String>,
 }
 
 /// Durations of the Gateway API; 0s for no limit.
@@ -206,7 +227,7 @@ pub struct LimitKey {
 pub struct Compression {
     /// The preferred one first; default: Zstd, Gzip.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(min = 1, max = 2), inner(pattern("^(Zstd|Gzip)$")))]
+    #[schemars(length(min = 1, max = 3), inner(pattern("^(Zstd|Brotli|Gzip)$")))]
     pub types: Vec<String>,
     /// Responses that are known to be smaller stay as they are; default: 1Ki.
     pub min_size: Option<Size>,

@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `successHeaders` in rules; revoked certificates; the options of `oidc`, `jwt` and `authorization`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `successHeaders` in rules; revoked certificates; the options of `oidc`, `jwt`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -15,7 +15,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use crate::backend_settings::BackendSettings;
-use crate::config::ClientField;
+use crate::config::{ClientField, Filter, PolicyField};
 use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
 
 /// A format level. Nothing that is committed needs more than the active level of the state.
@@ -50,8 +50,8 @@ impl Level {
     pub const USAGE: Self = Self(4);
     /// The first level with `otherHostnames: FirstUse`.
     pub const FIRST_USE: Self = Self(4);
-    /// The first level with the options of logins, issuers with tenants, and wildcards and addresses in `authorization`.
-    pub const IDENTITY_OPTIONS: Self = Self(4);
+    /// The first level with the options of logins, issuers with tenants, wildcards and addresses in `authorization`, a query in `pathPrefix`, brotli and `responseHeaders`.
+    pub const POLICY_OPTIONS: Self = Self(4);
     /// The first level with revoked certificates.
     pub const REVOCATION: Self = Self(4);
     /// The first level with the request headers of ingress-nginx, and with `successHeaders`.
@@ -128,6 +128,28 @@ impl ClientField {
             Self::HeaderCase(_) => Level(2),
             Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
             _ => Level::FIRST,
+        }
+    }
+}
+
+impl Filter {
+    /// The level that a rule with this filter needs.
+    pub fn level(&self) -> Level {
+        if self.needs_level_4() {
+            Level(4)
+        } else {
+            Level::FIRST
+        }
+    }
+}
+
+impl PolicyField {
+    /// The level that this value needs.
+    pub fn level(&self) -> Level {
+        if self.needs_level_4() {
+            Level::POLICY_OPTIONS
+        } else {
+            Level::POLICIES
         }
     }
 }

@@ -36,6 +36,9 @@ pub enum DataContent {
     /// An error page under this key.
     #[n(4)]
     Page(#[n(0)] String),
+    /// Only `client-secret`. Needs format level 4.
+    #[n(5)]
+    OidcSecret,
 }
 
 /// The content for a [`PolicyDataKey`]. `Debug` and `Serialize` omit it.

@@ -111,6 +111,7 @@ impl PolicyField {
             | Self::Timeouts(_)
             | Self::Retry(_)
             | Self::Compression(_)
+            | Self::ResponseHeaders(_)
             | Self::ErrorPages(_) => false,
         }
     }
@@ -137,9 +138,11 @@ impl PolicyField {
                 enforced.cloned().map(Restriction::RateLimit).collect()
             }
             Self::Concurrency(limit) => vec![Restriction::Concurrency(limit.clone())],
-            Self::Timeouts(_) | Self::Retry(_) | Self::Compression(_) | Self::ErrorPages(_) => {
-                Vec::new()
-            }
+            Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::Compression(_)
+            | Self::ResponseHeaders(_)
+            | Self::ErrorPages(_) => Vec::new(),
         }
     }
 }

@@ -7,6 +7,7 @@ mod ingresses;
 mod literals;
 mod locator;
 mod matches;
+mod merged;
 mod notices;
 pub(crate) mod placeholders;
 mod policies;

@@ -133,7 +133,7 @@ enum Command {
     Logs(logs::Logs),
     /// Find mistakes in manifests, without an operator. Exits with 1 if there is an error
     Check(check::Check),
-    /// Convert Ingresses with the annotations of ingress-nginx to the Gateway API. Exits with 1 if a setting is lost
+    /// Convert Ingresses with the annotations of ingress-nginx, or policies of Envoy Gateway. Exits with 1 if a setting is lost
     Migrate(Box<migrate::Migrate>),
     /// Print a script that completes commands, for example: source <(shardway completion bash)
     Completion { shell: clap_complete::Shell },

@@ -1,13 +1,16 @@
-//! `migrate`: from Ingresses to the Gateway API.
+//! `migrate`: from Ingresses to the Gateway API, and from the policies of Envoy Gateway to ours.
 
 mod compare;
+mod envoy;
 mod input;
+mod metadata;
 mod report;
 
 use std::path::PathBuf;
 
 use anyhow::ensure;
-use operator_ingress::{Options, Verdict, convert};
+use operator_ingress::{Conversion, Options, Verdict, convert, is_ingress};
+use operator_objects::Document;
 use operator_objects::manifest::is_dns_subdomain;
 
 use self::compare::Address;
@@ -16,15 +19,24 @@ use crate::cluster::Cluster;
 use crate::output::Output;
 use crate::terminal;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Source {
+    IngressNginx,
+    EnvoyGateway,
+}
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Migrate {
-    /// Ingresses with their Services, and the ConfigMap of ingress-nginx; - reads standard input. Default: those of the cluster
+    /// Ingresses with their Services and the ConfigMap of ingress-nginx, or policies of Envoy Gateway with their targets; - reads standard input. Default: those of the cluster
     #[arg(value_name = "FILE|FOLDER|-")]
     paths: Vec<PathBuf>,
     /// Manifests, as with kubectl -f
     #[arg(short, long, value_name = "FILE|FOLDER|-")]
     filename: Vec<PathBuf>,
-    /// Convert only the Ingresses of this namespace
+    /// What to convert. Default: Ingresses, unless the files have only policies of Envoy Gateway
+    #[arg(long, value_enum)]
+    from: Option<Source>,
+    /// Convert only the objects of this namespace. It also applies to manifests without one
     #[arg(short, long, value_parser = object_name)]
     namespace: Option<String>,
     /// Convert the Ingresses of this class, and those without a class
@@ -63,26 +75,27 @@ impl Migrate {
     ) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
         let (namespace, config_map) = (self.namespace.as_deref(), self.config_map.as_ref());
-        let documents = match paths.is_empty() {
-            true => input::from_cluster(&cluster.await?, namespace, config_map).await?,
-            false => input::from_files(&paths)?,
+        let documents = match (paths.is_empty(), self.from) {
+            (true, Some(Source::EnvoyGateway)) => {
+                envoy::from_cluster(&cluster.await?, namespace).await?
+            }
+            (true, _) => input::from_cluster(&cluster.await?, namespace, config_map).await?,
+            (false, _) => input::from_files(&paths, namespace)?,
         };
-        let input = Input::select(documents, &self.ingress_class, namespace, config_map)?;
-        anyhow::ensure!(
-            input.config_map.is_some()
-                || self.no_config_map
-                || !paths.is_empty()
-                || !self.compare.is_empty(),
-            "the ConfigMap of ingress-nginx was not found, and it can contain restrictions; name it with --config-map, or add --no-config-map"
+        let has_policies = documents.iter().any(operator_envoy::is_policy);
+        let is_from_envoy = self.from.map_or_else(
+            || has_policies && !documents.iter().any(is_ingress),
+            |from| from == Source::EnvoyGateway,
         );
-        let options = Options {
-            gateway_class: self.gateway_class.clone(),
-            shared_hosts: self.shared_hosts,
-            default_certificate: self.default_certificate.clone(),
-            ignores_passthrough: self.ignore_passthrough,
-            ..Options::default()
+        let (input, mut conversion) = if is_from_envoy {
+            ensure!(self.compare.is_empty(), "--compare needs Ingresses");
+            let input = envoy::select(documents, namespace)?;
+            let conversion = operator_envoy::convert(&input.documents);
+            (input, conversion)
+        } else {
+            self.convert_ingresses(documents, !paths.is_empty())?
         };
-        let conversion = convert(&input.documents, input.config_map.as_ref(), &options);
+        metadata::copy(&mut conversion, &input.documents);
         if let [old, new] = &self.compare[..] {
             return compare::run(old, new, &conversion.samples, self.output).await;
         }
@@ -100,6 +113,44 @@ impl Migrate {
             .count();
         ensure!(lost == 0, "settings that are omitted or refused: {lost}");
         Ok(())
+    }
+
+    fn convert_ingresses(
+        &self,
+        documents: Vec<Document>,
+        are_from_files: bool,
+    ) -> anyhow::Result<(Input, Conversion)> {
+        let mut input = Input::select(
+            documents,
+            &self.ingress_class,
+            self.namespace.as_deref(),
+            self.config_map.as_ref(),
+        )?;
+        ensure!(
+            input.config_map.is_some()
+                || self.no_config_map
+                || are_from_files
+                || !self.compare.is_empty(),
+            "the ConfigMap of ingress-nginx was not found, and it can contain restrictions; name it with --config-map, or add --no-config-map"
+        );
+        if input.documents.iter().any(operator_envoy::is_policy) {
+            input.notes.push("the policies of Envoy Gateway are left out; convert them with --from envoy-gateway".into());
+        }
+        let options = Options {
+            gateway_class: self.gateway_class.clone(),
+            shared_hosts: self.shared_hosts,
+            default_certificate: self.default_certificate.clone(),
+            ignores_passthrough: self.ignore_passthrough,
+            ..Options::default()
+        };
+        let mut conversion = convert(&input.documents, input.config_map.as_ref(), &options);
+        // A cluster has its Certificates already.
+        if are_from_files {
+            conversion
+                .objects
+                .splice(..0, metadata::certificates(&input.documents));
+        }
+        Ok((input, conversion))
     }
 }
 

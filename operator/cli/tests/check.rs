@@ -212,6 +212,12 @@ fn a_policy_that_restricts_less_than_it_says_is_a_warning() {
         ),
     );
     let denial = "authorization: {default: Allow, rules: [{action: Deny, users: ['*@a.test']}]}";
+    let token = "jwt: {providers: [{issuer: 'https://login.test', audiences: [a]}]}";
+    let login = "oidc: {issuer: 'https://login.test', clientID: shop}";
+    let others = "---\n{apiVersion: v1, kind: Secret, metadata: {name: users}, stringData: {auth: 'ann:{PLAIN}a'}}
+---\n{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge}, spec: {gatewayClassName: shardway, listeners: [{name: http, port: 80, protocol: HTTP}]}}
+---\n{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: api},
+ spec: {parentRefs: [{name: edge}], hostnames: ['a.test'], rules: [{matches: [{path: {value: /api}}], backendRefs: [{name: app, port: 80}]}]}}\n";
     // The input; its warning; the change that ends the warning.
     for (input, warning, (wrong, right)) in [
         (
@@ -234,7 +240,35 @@ fn a_policy_that_restricts_less_than_it_says_is_a_warning() {
             "all users share one bucket",
             ("name: x-user", "name: x-plan"),
         ),
-        (own(denial), "have no wildcards", ("*@", "ann@")),
+        (own(denial), "matches only this exact text", ("*@", "ann@")),
+        (
+            own(&format!(
+                "{token}, basicAuth: {{secretRef: {{name: users}}}}, satisfy: All"
+            )) + others,
+            "admits no one, because basicAuth",
+            ("All", "Any"),
+        ),
+        (
+            own(
+                "basicAuth: {secretRef: {name: users}}, authorization: {rules: [{action: Allow, claims: [{name: a, values: [b]}]}]}",
+            ) + others,
+            "never matches for HTTPRoute default/app, which admits no one",
+            ("basicAuth: {secretRef: {name: users}}", token),
+        ),
+        (
+            limit.replace("type: Header, name: x-user", "type: User") + others,
+            "all clients share one bucket",
+            ("type: User", "type: ClientIP"),
+        ),
+        (
+            own(login)
+                + &own(login)
+                    .replace("name: p", "name: q")
+                    .replace("name: app", "name: api")
+                + others,
+            "has the same login on the same host",
+            ("['a.test']", "['b.test']"),
+        ),
     ] {
         for (input, is_reported) in [(input.clone(), true), (input.replace(wrong, right), false)] {
             let (passes, text) = check(&format!("{route}{input}"), &[]);

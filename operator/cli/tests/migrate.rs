@@ -23,10 +23,19 @@ spec:
 
 /// Returns the exit code, standard output and standard error.
 fn migrate(text: &str) -> (Option<i32>, String, String) {
+    migrate_with(text, &[])
+}
+
+fn migrate_with(text: &str, flags: &[&str]) -> (Option<i32>, String, String) {
     let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap();
     std::fs::write(&file, text).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_shardway"));
-    let output = command.arg("migrate").arg(file.path()).output().unwrap();
+    let output = command
+        .arg("migrate")
+        .arg(file.path())
+        .args(flags)
+        .output()
+        .unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (
         output.status.code(),
@@ -71,4 +80,63 @@ fn a_typo_in_a_protected_ingress_does_not_leave_its_paths_to_a_public_one() {
         );
         assert!(!manifests.contains("backendRefs"), "{typo}: {manifests}");
     }
+}
+
+#[test]
+fn the_output_can_replace_the_ingress_in_a_repository() {
+    let metadata = "labels: {team: shop, app.kubernetes.io/managed-by: Helm}
+  annotations:
+    cert-manager.io/cluster-issuer: acme
+    external-dns.alpha.kubernetes.io/ttl: '60'";
+    let text = PROTECTED.replace("annotations:", metadata).replace(
+        "spec:",
+        "spec:\n  tls: [{hosts: [a.test, b.test], secretName: site}]",
+    );
+    for (flags, namespace) in [
+        (&["-ojson"][..], None),
+        (&["-ojson", "-nshop"], Some("shop")),
+    ] {
+        let (code, output, report) = migrate_with(&text, flags);
+        assert_eq!(code, Some(0), "{report}");
+        let output: serde_json::Value = serde_json::from_str(&output).unwrap();
+        let objects = output["objects"].as_array().unwrap();
+        assert_eq!(objects[0]["spec"]["dnsNames"][1], "b.test", "{output}");
+        for object in objects {
+            let metadata = &object["metadata"];
+            assert_eq!(metadata["namespace"].as_str(), namespace);
+            assert!(
+                metadata["labels"]["team"] == "shop" && !metadata.to_string().contains("Helm"),
+                "{object}"
+            );
+            assert_eq!(
+                metadata.get("annotations").is_some(),
+                object["kind"] == "HTTPRoute"
+            );
+        }
+    }
+}
+
+#[test]
+fn policies_of_envoy_gateway_are_converted_alone_or_on_request() {
+    let policy = "---\n{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {name: users},
+  spec: {targetRefs: [{kind: HTTPRoute, name: app}], basicAuth: {users: {name: users}}}}\n";
+    let both = [PUBLIC, policy].concat();
+    for (text, flags, is_converted) in [
+        (policy, &[][..], true),
+        (&both, &[], false),
+        (&both, &["--from=envoy-gateway"], true),
+    ] {
+        let (code, output, report) = migrate_with(text, flags);
+        assert_eq!(
+            (code, output.contains("basicAuth")),
+            (Some(0), is_converted),
+            "{report}"
+        );
+        assert_eq!(report.contains("--from envoy-gateway"), !is_converted);
+    }
+    let (code, output, _) = migrate(&policy.replace("basicAuth", "basicauth"));
+    assert!(
+        code == Some(1) && output.contains("users-refused"),
+        "{output}"
+    );
 }

@@ -89,7 +89,7 @@ pub(crate) fn compile_response(
     Ok((status, headers, response.body.into()))
 }
 
-fn compile_headers(changes: HeaderChanges) -> Result<HeaderOps, InvalidValue> {
+pub(crate) fn compile_headers(changes: HeaderChanges) -> Result<HeaderOps, InvalidValue> {
     let pairs = |pairs: Vec<NameValue>| {
         pairs
             .into_iter()

@@ -68,7 +68,7 @@ pub use explain::{Explanation, NearMiss};
 pub use extensions::{ListenerExtensions, RuleExtensions};
 pub use filter::{CompiledFilter, HeaderOps};
 pub use mirror::RuleMirror;
-pub use policy::{Field, Policies};
+pub use policy::{Conflict, Field, Policies};
 pub use preflight::preflight_method;
 pub use request::{RequestView, is_grpc};
 pub use rule::{Rule, RuleBackend};

@@ -3,6 +3,7 @@
 //! A listener has the merged policies of itself and of everything above it. Only a rule with a policy or a filter CORS of its own has
 //! other ones. So a policy on a Gateway with 5,000 routes changes no rule.
 
+mod conflicts;
 mod field;
 mod merge;
 
@@ -13,6 +14,7 @@ use api::{ListenerKey, ListenerOwner, ObjectKey, RouteKey, Timestamp};
 use api_snapshot::SetHash;
 use api_snapshot::config::{Attachment, PolicySpec, PolicyTarget};
 
+pub use self::conflicts::Conflict;
 use self::field::Effect;
 pub use self::field::Field;
 pub use self::merge::Policies;

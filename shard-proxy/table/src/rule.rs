@@ -317,6 +317,11 @@ impl<B> Rule<B> {
         self.steps.iter().filter_map(Step::filter)
     }
 
+    /// The listeners and hosts on which it is served.
+    pub fn attachments(&self) -> &[Attachment] {
+        &self.attachments
+    }
+
     /// The steps of its policies. In clear text, a redirect to HTTPS comes before all authentications, because a password needs TLS
     /// (RFC 7617 section 4), and an issuer knows only the callback with HTTPS.
     #[inline]

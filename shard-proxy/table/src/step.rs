@@ -53,7 +53,7 @@ pub use self::response::{BodyChange, ResponseHooks};
 pub(crate) use self::session_claims::denial_id;
 pub use self::session_claims::{SessionClaims, WantedClaims};
 pub use self::token::{Token, names_issuer};
-use crate::filter::{CompiledFilter, compile_filter};
+use crate::filter::{CompiledFilter, HeaderOps, compile_filter};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
 use crate::message::headers::is_alias;
@@ -80,6 +80,8 @@ pub enum Step<B> {
     ErrorPages(Arc<[Page<B>]>),
     /// Compresses the response.
     Compression(Arc<Compression>),
+    /// Changes the headers of the response.
+    ResponseHeaders(Arc<HeaderOps>),
     /// Removes headers that backends trust, because only policies may set them.
     RemoveHeaders(Arc<[HeaderName]>),
     /// Later authentications do not set these headers, which belong to an enforced one.
@@ -435,6 +437,10 @@ impl<B> Step<B> {
             }
             Self::Compression(compression) => {
                 hooks.get_or_insert_default().compression = Some(compression.negotiate(head));
+                Flow::Next
+            }
+            Self::ResponseHeaders(changes) => {
+                hooks.get_or_insert_default().headers = Some(Arc::clone(changes));
                 Flow::Next
             }
             Self::RemoveHeaders(names) => {

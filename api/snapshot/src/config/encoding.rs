@@ -11,7 +11,6 @@
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
 use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
-use crate::Level;
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
@@ -60,17 +59,12 @@ impl<C> Encode<C> for GatewayEntry {
                     .iter()
                     .flat_map(|backend| &backend.filters)
                     .chain(&rule.filters)
-                    .any(|filter| filter.level() > Level::POLICIES) =>
+                    .any(Filter::needs_level_4) =>
             {
                 LEVEL_4
             }
             Self::Policy(policy) if policy.merging.is_additive => LEVEL_4,
-            Self::Policy(policy)
-                if policy
-                    .fields
-                    .iter()
-                    .any(|field| field.level() > Level::POLICIES) =>
-            {
+            Self::Policy(policy) if policy.fields.iter().any(super::PolicyField::needs_level_4) => {
                 LEVEL_4
             }
             Self::Gateway(spec) if spec.host_owners.is_some() => LEVEL_4,

@@ -4,7 +4,6 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence};
-use crate::Level;
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -72,12 +71,8 @@ pub enum Filter {
 }
 
 impl Filter {
-    /// The format level that a rule with this filter needs.
-    pub fn level(&self) -> Level {
-        match self {
-            Self::WhileAsleep { .. } | Self::SuccessHeaders(_) => Level(4),
-            _ => Level::FIRST,
-        }
+    pub(crate) fn needs_level_4(&self) -> bool {
+        matches!(self, Self::WhileAsleep { .. } | Self::SuccessHeaders(_))
     }
 
     /// Whether it is [`Filter::WhileAsleep`].

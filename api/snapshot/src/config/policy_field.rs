@@ -6,11 +6,10 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{
-    ApiKeyAuth, Authorization, BackendTarget, BasicAuth, ClientAddresses, Compression, Concurrency,
-    Cors, ErrorPage, JwtAuth, KeySource, LimitKey, OidcLogin, PageBody, PolicyAuthorizer,
-    PolicyTimeouts, RateLimit, Retry,
+    ApiKeyAuth, AuthProtocol, Authorization, BackendTarget, BasicAuth, ClientAddresses, Coding,
+    Compression, Concurrency, Cors, ErrorPage, HeaderChanges, JwtAuth, KeySource, LimitKey,
+    OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, RateLimit, Retry,
 };
-use crate::Level;
 use crate::policy_facts::PolicyDataKey;
 
 /// One field of a policy.
@@ -70,6 +69,9 @@ pub enum PolicyField {
     /// `concurrency`.
     #[n(16)]
     Concurrency(#[n(0)] Concurrency),
+    /// `responseHeaders`. Needs format level 4.
+    #[n(17)]
+    ResponseHeaders(#[n(0)] HeaderChanges),
 }
 
 impl PolicyField {
@@ -93,24 +95,24 @@ impl PolicyField {
             Self::Compression(_) => "compression",
             Self::ErrorPages(_) => "errorPages",
             Self::Concurrency(_) => "concurrency",
+            Self::ResponseHeaders(_) => "responseHeaders",
         }
     }
 
-    /// The format level that this value needs.
-    pub fn level(&self) -> Level {
-        let is_newer = match self {
+    pub(crate) fn needs_level_4(&self) -> bool {
+        match self {
             Self::Jwt(jwt) => jwt.providers.iter().any(|one| one.tenants.is_some()),
             Self::Oidc(login) => !login.options.is_default(),
             Self::Authorization(authorization) => {
                 let mut rules = authorization.rules.iter();
                 rules.any(|rule| rule.wildcard_claims.is_some() || rule.clients.is_some())
             }
+            Self::ExtAuth(authorizer) => {
+                matches!(&authorizer.filter.protocol, AuthProtocol::Http { path_prefix, .. } if path_prefix.contains('?'))
+            }
+            Self::Compression(compression) => compression.codings.contains(&Coding::Brotli),
+            Self::ResponseHeaders(_) => true,
             _ => false,
-        };
-        if is_newer {
-            Level::IDENTITY_OPTIONS
-        } else {
-            Level::POLICIES
         }
     }
 
@@ -269,6 +271,10 @@ impl fmt::Display for PolicyField {
             }
             Self::Concurrency(limit) => {
                 write!(f, "{} requests of a client on each shard", limit.per_client)
+            }
+            Self::ResponseHeaders(HeaderChanges { set, add, remove }) => {
+                let names = set.iter().chain(add).map(|header| &header.name);
+                write!(f, "sets {}; removes {}", list(names), list(remove))
             }
             Self::BodyLimit(bytes) => write!(f, "at most {bytes} bytes"),
             Self::RateLimits(limits) => f.write_str(&list(limits)),

@@ -137,7 +137,7 @@ pub struct OidcLogin {
     /// Gets the calls instead of the hosts in the issuer's URLs.
     #[n(1)]
     pub backend: Option<BackendTarget>,
-    /// The ID and the secret of the client. `None` with [`LoginOptions::public_client_id`].
+    /// The ID and the secret of the client. `None` for a public client.
     #[n(2)]
     pub client: Option<PolicyDataKey>,
     /// They include `openid`.
@@ -189,9 +189,9 @@ pub struct LoginOptions {
     /// As [`JwtProvider::tenants`].
     #[n(3)]
     pub tenants: Option<Vec<String>>,
-    /// The ID of a client without a secret.
+    /// The ID of the client, if no Secret has it.
     #[n(4)]
-    pub public_client_id: Option<String>,
+    pub client_id: Option<String>,
     /// `refreshClaims`.
     #[n(5)]
     pub refreshes_claims: bool,

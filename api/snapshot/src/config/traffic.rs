@@ -98,6 +98,9 @@ pub enum Coding {
     /// RFC 1952.
     #[n(1)]
     Gzip,
+    /// RFC 7932. Needs format level 4.
+    #[n(2)]
+    Brotli,
 }
 
 impl Coding {
@@ -106,6 +109,7 @@ impl Coding {
         match self {
             Self::Zstd => "zstd",
             Self::Gzip => "gzip",
+            Self::Brotli => "br",
         }
     }
 }

@@ -1,6 +1,5 @@
 //! Valid policies that probably restrict less than their author expects. [pure]
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use api::condition::{reasons, types};
@@ -66,67 +65,6 @@ fn envoy_path(spec: &Value) -> Option<Problem> {
             "this endpoint expects the path of the request after its own, so it judges / for each request; rename the field to pathPrefix"
         )
     })
-}
-
-/// A limit by a header runs after the client's copy is removed, and before an authentication sets the header.
-pub(super) fn limits_by_identity_headers(documents: &[Document]) -> Vec<(ObjectKey, Problem)> {
-    let of_kind = |kind: Kind| {
-        documents
-            .iter()
-            .filter(move |document| kind.is(&document.group, &document.kind))
-    };
-    let targets = |policy: &Document| {
-        let references = list(&policy.object["spec"]["targetRefs"]);
-        Vec::from_iter(references.map(|target| {
-            (
-                policy.namespace.clone(),
-                text(&target["kind"]),
-                text(&target["name"]),
-            )
-        }))
-    };
-    let mut trusted = BTreeSet::new();
-    for policy in of_kind(Kind::SecurityPolicy) {
-        for header in identity_headers(&policy.object["spec"]) {
-            trusted.extend(
-                targets(policy)
-                    .into_iter()
-                    .map(|target| (target, header.clone())),
-            );
-        }
-    }
-    let mut warnings = Vec::new();
-    for policy in of_kind(Kind::TrafficPolicy) {
-        for (position, limit) in list(&policy.object["spec"]["rateLimits"]).enumerate() {
-            let is_trusted = |name: &String| {
-                targets(policy)
-                    .into_iter()
-                    .any(|target| trusted.contains(&(target, name.to_lowercase())))
-            };
-            let headers = list(&limit["by"]).filter(|key| key["type"] == "Header");
-            if let Some(name) = headers.map(|key| text(&key["name"])).find(is_trusted) {
-                let problem = problem!(
-                    "spec.rateLimits[{position}].by",
-                    "a SecurityPolicy sets {name} only after this limit, so all users share one bucket; use the type User or Claim"
-                );
-                warnings.push((policy.key(), problem));
-            }
-        }
-    }
-    warnings
-}
-
-/// The headers that the authentications of a SecurityPolicy set, in lower case.
-fn identity_headers(spec: &Value) -> impl Iterator<Item = String> {
-    let with_claims = list(&spec["jwt"]["providers"]).chain([&spec["oidc"]]);
-    let of_claims = with_claims
-        .flat_map(|of| list(&of["claimHeaders"]))
-        .map(|claim| &claim["header"]);
-    let of_users = ["basicAuth", "apiKey"].map(|field| &spec[field]["userHeader"]);
-    let all = of_claims
-        .chain(of_users)
-        .chain(list(&spec["extAuth"]["allowedResponseHeaders"]));
-    all.filter_map(Value::as_str).map(str::to_lowercase)
 }
 
 /// Warnings about the fields of a SecurityPolicy that have no effect. The status does not count them as problems.

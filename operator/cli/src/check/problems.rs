@@ -15,8 +15,8 @@ use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::Locator;
 use super::{
-    foreign, ingresses, literals, matches, notices, placeholders, policies, services, unserved,
-    while_asleep,
+    foreign, ingresses, literals, matches, merged, notices, placeholders, policies, services,
+    unserved, while_asleep,
 };
 use crate::notes::missing_parents;
 use crate::offline::{Loaded, add_shared_address};
@@ -107,7 +107,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         &documents,
         &translation,
     ));
-    warnings.extend(policies::limits_by_identity_headers(&documents));
+    warnings.extend(merged::conflicts(&documents, &translation));
     let mut certificates = CertificateNames::default();
     for document in documents
         .iter()

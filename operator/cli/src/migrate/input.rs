@@ -106,9 +106,22 @@ fn find_config_map<'a>(
     }
 }
 
-pub(super) fn from_files(paths: &[PathBuf]) -> anyhow::Result<Vec<Document>> {
+/// As with kubectl, `namespace` is that of the manifests without one.
+pub(super) fn from_files(
+    paths: &[PathBuf],
+    namespace: Option<&str>,
+) -> anyhow::Result<Vec<Document>> {
     let manifests = crate::check::read(paths)?;
-    let documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+    let mut documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
+    if let Some(namespace) = namespace {
+        let placed = documents.iter_mut().filter(|one| {
+            one.object["metadata"].is_object() && super::metadata::lacks_namespace(one)
+        });
+        for document in placed {
+            namespace.clone_into(&mut document.namespace);
+            document.object["metadata"]["namespace"] = namespace.into();
+        }
+    }
     let has_paths = |document: &&Document| {
         document
             .object
@@ -134,7 +147,7 @@ pub(super) fn from_files(paths: &[PathBuf]) -> anyhow::Result<Vec<Document>> {
     }
     ensure!(
         problems.is_empty(),
-        "nothing was converted, because an unreadable Ingress could protect the paths of another one"
+        "nothing was converted, because an unreadable object could protect the paths of another one"
     );
     Ok(documents)
 }
@@ -186,7 +199,7 @@ pub(super) async fn from_cluster(
 }
 
 /// `url` ends where another parameter can follow.
-async fn list(
+pub(super) async fn list(
     cluster: &Cluster,
     group: &str,
     kind: &str,

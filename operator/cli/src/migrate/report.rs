@@ -56,7 +56,7 @@ pub(super) fn text(conversion: &Conversion, notes: &[String]) -> String {
     if !conversion.grants.is_empty() {
         text += &line(
             "note:",
-            "review the ReferenceGrants at the end of the output",
+            "review the ReferenceGrants at the start of the output",
         );
     }
     text

@@ -43,7 +43,7 @@ const ROWS: &[Row] = {
     ("auth-url", Changed, Paths, "`extAuth` of a SecurityPolicy. Clients get the authorizer's refusal, or 503 without an answer. Shards do not set `X-Auth-Request-Redirect`"),
     ("auth-response-headers auth-method enable-global-auth satisfy", Equal, Paths, "settings of the SecurityPolicy; the method must be GET"),
     ("auth-signin auth-signin-redirect-param", Changed, Nothing, "only browsers are redirected, and with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
-    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. The handshake fails instead of the request. The depth of the chain and the expiry of `ca.crl` are not checked"),
+    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. The handshake fails instead of the request. The depth of the chain and the expiry of `ca.crl` are not checked. Below format level 4, the output of `migrate` lets clients send `ssl-client-*`"),
     ("auth-tls-pass-certificate-to-upstream", Equal, Nothing, "backends get `ssl-client-cert`, and also `Client-Cert` (RFC 9440)"),
     ("enable-cors", Changed, Paths, "only real preflight requests are answered: with 200, or with 403 for other origins. The origin `*` gets no credentials, and a wildcard in a host also matches several labels"),
     ("cors-allow-origin cors-allow-methods cors-allow-headers cors-allow-credentials cors-expose-headers cors-max-age", Equal, Paths, "`cors` of a SecurityPolicy, with the defaults of ingress-nginx"),
@@ -58,7 +58,7 @@ const ROWS: &[Row] = {
     ("upstream-hash-by", Changed, Nothing, "a BackendPolicy, for all routes to the port. It hashes the address, the path without the query, or one header, cookie or parameter"),
     ("backend-protocol", Equal, Paths, "HTTP, also for an unknown value; HTTPS without verification, by a BackendPolicy; GRPC and GRPCS"),
     ("ssl-passthrough", Changed, Host, "a TLSRoute, as if the controller had `--enable-ssl-passthrough`. Without that flag, set `ingress.ignorePassthrough`"),
-    ("affinity", Changed, Nothing, "`sessionPersistence` of Gateway API v1.7; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
+    ("affinity", Changed, Nothing, "`sessionPersistence`, which `migrate` writes for the experimental CRDs of Gateway API v1.7; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
     ("session-cookie-name session-cookie-path session-cookie-max-age session-cookie-expires", Equal, Nothing, "settings of the cookie"),
     ("canary canary-by-header canary-by-header-value canary-by-header-pattern canary-by-cookie canary-weight canary-weight-total", Equal, Nothing, "rules and weights in the route of the main Ingress, and `failover` of a BackendPolicy"),
     ("configuration-snippet", Equal, Paths, "filters for its known directives"),
@@ -111,6 +111,7 @@ pub(crate) fn is_behaviour_of_shards(name: &str, value: &str) -> bool {
             | (
                 "auth-snippet",
                 "proxy_set_header X-Forwarded-Host $http_host;"
+                    | "proxy_set_header X-Forwarded-Method $request_method;"
             )
     )
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::{Kind, ObjectKey};
+use api_snapshot::Level;
 use operator_objects::Document;
 use serde_json::{Value, json};
 
@@ -20,7 +21,7 @@ const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout
 /// Keys without a translation that can restrict access.
 const RESTRICTIONS: &str = "enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
-const VISIBLE: &str = "custom-http-errors enable-brotli compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
+const VISIBLE: &str = "custom-http-errors brotli-types compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
     proxy-next-upstream retry-non-idempotent service-upstream gzip-types limit-req-status-code";
 pub(crate) const ACME: &str = "/.well-known/acme-challenge";
 /// The label that the chart of ingress-nginx puts on its objects.
@@ -69,8 +70,9 @@ pub(crate) struct Config {
     pub(crate) hidden_headers: Vec<String>,
     /// Whether `X-Forwarded-Proto` tells the scheme.
     pub(crate) trusts_scheme: bool,
-    /// `compression` of each TrafficPolicy.
-    pub(crate) compression: Value,
+    has_gzip: bool,
+    has_brotli: bool,
+    compressed_bytes_min: u32,
     /// The fields of each ClientPolicy.
     pub(crate) client_policy: Value,
     /// `ingressNginx` of each ClientPolicy.
@@ -84,6 +86,19 @@ pub(crate) struct Config {
 }
 
 impl Config {
+    /// `compression` of each TrafficPolicy. A policy above the level would lose its limits too.
+    pub(crate) fn compression(&self, level: Level) -> Value {
+        let has_brotli = self.has_brotli && level >= Level::POLICY_OPTIONS;
+        let types = [
+            has_brotli.then_some("Brotli"),
+            self.has_gzip.then_some("Gzip"),
+        ];
+        json!(
+            (has_brotli || self.has_gzip)
+                .then(|| json!({"types": types, "minSize": self.compressed_bytes_min}))
+        )
+    }
+
     /// Without a ConfigMap, the defaults of ingress-nginx apply. `others` contain its [`header_maps`].
     pub(crate) fn read(
         config_map: Option<&Document>,
@@ -143,7 +158,9 @@ impl Config {
                 .setting("hide-headers", |text| values::list(text, values::token))
                 .unwrap_or_default(),
             trusts_scheme,
-            compression: json!(has_gzip.then(|| json!({"types": ["Gzip"], "minSize": min_size}))),
+            has_gzip,
+            has_brotli: keys.setting("enable-brotli", boolean) == Some(true),
+            compressed_bytes_min: min_size,
             client_policy: keys.client_policy(trusts_scheme, has_real_ip),
             is_refused: keys.report_unread(),
         }

@@ -56,7 +56,8 @@ impl Finding {
         }
     }
 
-    pub(crate) fn new(object: &ObjectKey, field: &str, verdict: Verdict, message: &str) -> Self {
+    /// A long message is abridged.
+    pub fn new(object: &ObjectKey, field: &str, verdict: Verdict, message: &str) -> Self {
         Self {
             object: object.clone(),
             field: field.to_owned(),

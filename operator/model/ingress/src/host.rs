@@ -342,7 +342,10 @@ impl<'a> Host<'a> {
         };
         // The snippet of the ConfigMap is for all hosts, so it does not show that this one depends on it.
         let mut own = self.locations.iter().filter(|location| {
-            !location.is_challenge() && !location.block.is_some_and(|block| config.server.contains(block))
+            !location.is_challenge()
+                && !location
+                    .block
+                    .is_some_and(|block| config.server.contains(block))
         });
         self.is_passthrough = own.next().is_some_and(is_plain)
             && own.next().is_none()

@@ -53,7 +53,7 @@ pub use self::host::Sample;
 use self::ingress::Ingress;
 pub use self::ingress::is_ingress;
 use self::names::Naming;
-pub use self::objects::Generated;
+pub use self::objects::{Generated, document, prune};
 pub use self::served::{Parallel, Report, Served, Settings, version};
 use self::services::Services;
 use self::settings::Annotated;

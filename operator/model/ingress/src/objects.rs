@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 pub(crate) use self::backends::{PortUse, backend_policy, port_uses};
-pub use self::output::Generated;
-pub(crate) use self::output::{Output, document};
+pub(crate) use self::output::Output;
+pub use self::output::{Generated, document, prune};
 use self::routes::Routes;
 use crate::Options;
 use crate::config::Config;
@@ -21,6 +21,9 @@ use crate::host::Host;
 use crate::names::Naming;
 use crate::precedence::path_matches;
 use crate::values::Parsed;
+
+/// Each block `if` needs a rule for each location of its host.
+const CONDITIONAL_RULES_MAX: usize = 1024;
 
 /// Returns the objects, and the ReferenceGrants that they need.
 pub(crate) fn generate(
@@ -67,6 +70,18 @@ fn add_locations(
     findings: &mut Findings,
 ) -> Parsed<()> {
     let locations = &routes.host.locations;
+    let of_server = routes
+        .host
+        .snippet
+        .map_or(0, |(_, snippet)| snippet.conditions.len());
+    let conditions = locations
+        .iter()
+        .map(|location| of_server + location.source.paths.snippet.conditions.len());
+    if conditions.sum::<usize>() > CONDITIONAL_RULES_MAX {
+        return Err(format!(
+            "the blocks `if` times the paths and locations are more than {CONDITIONAL_RULES_MAX}; use fewer"
+        ));
+    }
     let matches: Vec<Value> = path_matches(&Vec::from_iter(
         locations.iter().map(|location| &location.pattern),
     ))?;

@@ -73,7 +73,7 @@ impl<'a> Annotated<'a> {
     ) -> Self {
         let mut annotations = Annotations::new(&ingress, &config.defaults, findings);
         Self {
-            paths: PathSettings::read(&mut annotations, config, services),
+            paths: PathSettings::read(&mut annotations, config, options, services),
             host: HostSettings::read(&mut annotations, options),
             canary: Canary::read(&mut annotations),
             refused: annotations.refused,
@@ -98,7 +98,12 @@ impl<'a> Annotated<'a> {
 }
 
 impl PathSettings {
-    fn read(annotations: &mut Annotations<'_>, config: &Config, services: &Services<'_>) -> Self {
+    fn read(
+        annotations: &mut Annotations<'_>,
+        config: &Config,
+        options: &Options,
+        services: &Services<'_>,
+    ) -> Self {
         let snippet =
             snippet(annotations, "configuration-snippet", Block::Location).unwrap_or_default();
         let protocol = backend_protocol(annotations);
@@ -113,7 +118,11 @@ impl PathSettings {
             upstream_host: annotations.value("upstream-vhost", upstream_host).flatten(),
             is_grpc: matches!(protocol, Some("GRPC" | "GRPCS")),
             security: Security::read(annotations, &snippet),
-            traffic_policy: traffic::traffic_policy(annotations, config, services),
+            traffic_policy: traffic::traffic_policy(
+                annotations,
+                &config.compression(options.level),
+                services,
+            ),
             backend_policy: traffic::backend_policy(
                 annotations,
                 matches!(protocol, Some("HTTPS" | "GRPCS")),

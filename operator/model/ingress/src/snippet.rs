@@ -53,6 +53,8 @@ const RESERVED: [&str; 5] = [
 ];
 /// Further losses of a snippet are not reported.
 const LOSSES_MAX: usize = 8;
+/// Each one is compared with all exact paths of its host.
+const EARLY_LOCATIONS_MAX: usize = 64;
 
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Snippet {
@@ -119,6 +121,11 @@ impl Snippet {
             };
             if let (Err(error), true) = (applied, snippet.losses.len() < LOSSES_MAX) {
                 snippet.losses.push(format!("{}: {error}", words[0]));
+            }
+            if snippet.early_locations.len() > EARLY_LOCATIONS_MAX {
+                return Err(format!(
+                    "it has more than {EARLY_LOCATIONS_MAX} redirects and conditions on $uri; use fewer"
+                ));
             }
         }
         Ok(snippet)

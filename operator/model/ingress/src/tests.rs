@@ -60,6 +60,42 @@ fn check(documents: &[Document]) -> Conversion {
     check_with(documents, None, false)
 }
 
+#[test]
+fn conditions_that_would_multiply_into_too_many_rules_are_refused() {
+    let line = |number| {
+        format!(
+            "location = /l{number} {{ return 403; }} if ($http_a = v{number}) {{ return 403; }}"
+        )
+    };
+    let snippet = json!({"server-snippet": String::from_iter((0..40).map(line))});
+    let conversion = check(&[ingress("a/app", "a.test/", &snippet)]);
+    assert!(
+        conversion
+            .findings
+            .iter()
+            .any(|finding| finding.message.contains("more than 1024"))
+    );
+    assert_eq!(conversion.rules().count(), 1);
+}
+
+#[test]
+fn a_canary_without_a_weight_is_only_in_the_rule_for_its_header() {
+    let canary = json!({"canary": "true", "canary-by-header": "Beta"});
+    let conversion = check(&[
+        ingress("a/app", "a.test/", &json!({})),
+        ingress("a/next", "a.test/", &canary),
+    ]);
+    let mut rules = conversion
+        .rules()
+        .filter(|rule| rule["backendRefs"].to_string().contains("next"));
+    assert!(
+        rules
+            .next()
+            .is_some_and(|rule| rule["matches"][0]["headers"][0]["value"] == "always")
+            && rules.next().is_none()
+    );
+}
+
 impl Conversion {
     fn specs(&self, kind: &str) -> Vec<&Value> {
         let documents = self.objects.iter().map(|one| &one.document);

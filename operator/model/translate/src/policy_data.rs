@@ -38,6 +38,15 @@ pub(crate) fn policy_data(
         DataContent::Passwords => passwords(&values),
         DataContent::ApiKeys => api_keys(&values),
         DataContent::OidcClient => oidc_client(&values),
+        DataContent::OidcSecret => line(&values, "client-secret").map(|secret| {
+            (
+                PolicyData::OidcClient {
+                    id: String::new(),
+                    secret: secret.into(),
+                },
+                Vec::new(),
+            )
+        }),
         DataContent::KeySet(name) => key_set(&values, name),
         DataContent::Page(name) => text(&values, name, PAGE_BYTES_MAX)
             .map(|page| (PolicyData::Text(page.into()), Vec::new())),

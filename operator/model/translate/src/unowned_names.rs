@@ -20,7 +20,6 @@ pub(crate) use self::first_use::RESERVED_DAYS;
 use self::first_use::Reservations;
 pub use self::first_use::ReservedNames;
 use crate::Settings;
-use crate::gateway::Admitted;
 use crate::hostname::wider;
 use crate::shared_address::{ANY_HOST, Claims};
 
@@ -122,15 +121,16 @@ impl UnownedNames {
         view: &Index,
         key: &Parent,
         before: &HeldBefore,
-        admitted: &Admitted,
+        served: &BTreeSet<String>,
+        is_within_quota: bool,
     ) -> BTreeSet<Parent> {
         let wanted = self.wanted.get(key).into_iter().flatten();
         let held = wanted.filter(|name| self.is_held_by(view, name, key.namespace()));
         let held = Vec::from_iter(held.cloned());
         let has_room = |name: &String| match ingress_host(view, key) {
             // All its names share the room of one route.
-            Some(_) => admitted.wanted.is_empty(),
-            None => admitted.hostnames.contains(name),
+            Some(_) => is_within_quota,
+            None => served.contains(name),
         };
         let without_room = BTreeSet::from_iter(held.iter().filter(|name| !has_room(name)).cloned());
         if !without_room.is_empty() {

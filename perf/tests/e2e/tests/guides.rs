@@ -12,7 +12,7 @@ const PRELUDE: &str = r#"
 set -e
 touch .up
 exec 3>&2 > .output 2>&1
-trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; kill $(jobs -p); wait; exit $code' EXIT
+trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; [ -z "$(jobs -p)" ] || kill $(jobs -p); wait; exit $code' EXIT
 expect() {
   for _ in $(seq 600); do
     if grep -qF -- "$1" .output .up; then return; fi
@@ -91,6 +91,7 @@ guides! {
     the_readme_works: "README.md",
     the_page_on_up_works: "docs/up.md",
     the_page_on_ingresses_works: "docs/ingress.md",
+    the_page_on_envoy_gateway_works: "docs/envoy-gateway.md",
     the_page_on_troubleshooting_works: "docs/troubleshooting.md",
     the_page_on_the_command_line_works: "docs/reference/cli.md",
     the_page_on_a_shared_gateway_works: "docs/shared-gateway.md",

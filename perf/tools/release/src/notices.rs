@@ -38,6 +38,17 @@ pub(crate) fn text(
         }
         writeln!(notices, "{name} {version}: {}", found.licence)?;
         let mut own = licence_files(&found.folder)?;
+        // Some projects ship their licence with only one of their crates.
+        let is_sibling = |other: &&Crate| {
+            !other.authors.is_empty()
+                && other.authors == found.authors
+                && other.licence == found.licence
+        };
+        if own.is_empty() && standard_text(found, &apache, &linked.sysroot).is_err() {
+            for sibling in linked.crates.values().filter(is_sibling) {
+                own.extend(licence_files(&sibling.folder)?);
+            }
+        }
         if own.is_empty() {
             let standard = standard_text(found, &apache, &linked.sysroot);
             own.push(standard.with_context(|| format!("find the licence of {name} {version}"))?);

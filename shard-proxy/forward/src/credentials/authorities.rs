@@ -46,14 +46,39 @@ impl Authorities {
             let serials = authorities.revoked.entry(list.issuer.clone()).or_default();
             serials.extend(list.serials.iter().cloned());
         }
-        for der in &bundle.certificates {
-            // A peer need not send an intermediate that is trusted itself.
-            if !authorities.revokes(der) {
-                authorities.issuers.extend(Issuer::parse(der));
-                authorities.hashes.push(hash(der));
-            }
+        for der in authorities.without_revoked(&bundle.certificates) {
+            authorities.issuers.extend(Issuer::parse(der));
+            authorities.hashes.push(hash(der));
         }
         authorities
+    }
+
+    /// Also leaves out the certificates below a revoked one. A peer need not send an intermediate that is trusted itself.
+    fn without_revoked<'c>(&self, certificates: &'c [Vec<u8>]) -> Vec<&'c Vec<u8>> {
+        let names = |der: &[u8]| {
+            let (_, parsed) = x509_parser::parse_x509_certificate(der).ok()?;
+            Some([parsed.subject(), parsed.issuer()].map(|name| name.as_raw().to_vec()))
+        };
+        let (mut revoked, kept): (Vec<_>, Vec<_>) =
+            certificates.iter().partition(|der| self.revokes(der));
+        if revoked.is_empty() {
+            return kept;
+        }
+        let mut kept = Vec::from_iter(kept.into_iter().map(|der| (der, names(der))));
+        while let Some(der) = revoked.pop() {
+            let subject = names(der).map(|[subject, _]| subject);
+            // An authority that is issued again keeps its name.
+            let has_subject = |names: &Option<[Vec<u8>; 2]>, at: usize| {
+                names.as_ref().map(|names| &names[at]) == subject.as_ref()
+            };
+            if !kept.iter().any(|(_, names)| has_subject(names, 0)) {
+                revoked.extend(
+                    kept.extract_if(.., |(_, names)| has_subject(names, 1))
+                        .map(|(der, _)| der),
+                );
+            }
+        }
+        kept.into_iter().map(|(der, _)| der).collect()
     }
 
     /// Whether a revocation list has this certificate. One that cannot be parsed could be in it.

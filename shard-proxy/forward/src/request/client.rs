@@ -28,6 +28,16 @@ pub(super) fn sanitize(
     authority: &Authority,
     record: &mut RequestRecord,
 ) -> Result<Option<IpAddr>, Cause> {
+    // As nginx. A backend could read `delete` as the method that a condition refuses.
+    if policy.nginx.is_some()
+        && parts
+            .method
+            .as_str()
+            .bytes()
+            .any(|byte| byte.is_ascii_lowercase())
+    {
+        return Err(Cause::BadRequest);
+    }
     let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
     let mut forwarded = connection.forwarded.clone();
     let is_trusted = client.is_some() || policy.lists_as_trusted(connection.peer.ip());

@@ -1,7 +1,7 @@
 //! Compresses the body of a response while it streams.
 //!
-//! The work happens in the polls of the body, so it counts for the tenant's share of the CPU. Both codings use their fastest level: a
-//! higher one costs up to three times the CPU, and saves a sixth of the bytes.
+//! The work happens in the polls of the body, so it counts for the tenant's share of the CPU. All codings use a fast level: a
+//! high one costs up to three times the CPU, and saves a sixth of the bytes.
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -20,6 +20,12 @@ use crate::quota::QuotaPart;
 
 /// Memory of one compressor with its buffers, bytes.
 const COMPRESSOR_BYTES: usize = 640 * 1024;
+/// The same for brotli. The measured peak is 1,119 KiB.
+const BROTLI_BYTES: usize = 1280 * 1024;
+/// Level 1 of zlib-rs has fixed Huffman codes, so its output is a quarter larger than that of zlib's level 1.
+const GZIP_LEVEL: u32 = 2;
+/// The lowest one whose output is smaller than that of gzip.
+const BROTLI_QUALITY: u32 = 2;
 /// A window of 64 KiB. With the default, a stream of zstd needs several MiB.
 const WINDOW_LOG: u32 = 16;
 /// Input for one step, bytes.
@@ -47,18 +53,32 @@ pub(crate) struct Compressor {
 enum Encoder {
     Zstd(Writer<Vec<u8>, ZstdContext<'static>>),
     Gzip(GzEncoder<Vec<u8>>),
+    Brotli(Box<brotli::CompressorWriter<Vec<u8>>>),
 }
 
 impl Compressor {
     /// `None` if `memory` has no room. The response is then sent as it is.
     pub(crate) fn new(coding: Coding, mut memory: QuotaPart) -> Option<Self> {
-        memory.grow(COMPRESSOR_BYTES).then_some(())?;
+        let bytes = match coding {
+            Coding::Brotli => BROTLI_BYTES,
+            Coding::Zstd | Coding::Gzip => COMPRESSOR_BYTES,
+        };
+        memory.grow(bytes).then_some(())?;
         let encoder = match coding {
             Coding::Zstd => Encoder::Zstd(Writer::new(
                 Vec::new(),
                 SPARE.take().or_else(|| zstd_context().ok())?,
             )),
-            Coding::Gzip => Encoder::Gzip(GzEncoder::new(Vec::new(), flate2::Compression::fast())),
+            Coding::Gzip => Encoder::Gzip(GzEncoder::new(
+                Vec::new(),
+                flate2::Compression::new(GZIP_LEVEL),
+            )),
+            Coding::Brotli => Encoder::Brotli(Box::new(brotli::CompressorWriter::new(
+                Vec::new(),
+                STEP_BYTES,
+                BROTLI_QUALITY,
+                WINDOW_LOG,
+            ))),
         };
         Some(Self {
             encoder: Some((encoder, memory)),
@@ -150,6 +170,7 @@ impl Encoder {
         match self {
             Self::Zstd(writer) => writer.write_all(input),
             Self::Gzip(writer) => writer.write_all(input),
+            Self::Brotli(writer) => writer.write_all(input),
         }?;
         Ok(self.take_output())
     }
@@ -158,6 +179,7 @@ impl Encoder {
         match self {
             Self::Zstd(writer) => writer.flush(),
             Self::Gzip(writer) => writer.flush(),
+            Self::Brotli(writer) => writer.flush(),
         }?;
         Ok(self.take_output())
     }
@@ -165,6 +187,7 @@ impl Encoder {
     fn finish(self) -> io::Result<Vec<u8>> {
         match self {
             Self::Gzip(writer) => writer.finish(),
+            Self::Brotli(writer) => writer.finish(),
             Self::Zstd(mut writer) => {
                 writer.finish()?;
                 let (output, mut context) = writer.into_inner();
@@ -178,6 +201,7 @@ impl Encoder {
         std::mem::take(match self {
             Self::Zstd(writer) => writer.writer_mut(),
             Self::Gzip(writer) => writer.get_mut(),
+            Self::Brotli(writer) => writer.get_mut(),
         })
     }
 }

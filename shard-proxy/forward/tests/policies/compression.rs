@@ -16,7 +16,7 @@ const CHUNKED: &str =
 
 fn site() -> Site {
     Site::new([PolicyField::Compression(Compression {
-        codings: vec![Coding::Zstd, Coding::Gzip],
+        codings: vec![Coding::Zstd, Coding::Gzip, Coding::Brotli],
         bytes_min: 100,
         content_types: strings(&["text/*", "application/json"]),
     })])
@@ -30,6 +30,7 @@ fn text(lines: usize) -> String {
 fn decode(coding: &str, bytes: &[u8]) -> (String, bool) {
     let mut decoder: Box<dyn Read> = match coding {
         "zstd" => Box::new(zstd::Decoder::new(bytes).unwrap()),
+        "br" => Box::new(brotli::Decompressor::new(bytes, 4096)),
         _ => Box::new(flate2::read::GzDecoder::new(bytes)),
     };
     let mut text = Vec::new();
@@ -60,7 +61,8 @@ fn the_client_gets_the_coding_that_it_prefers() {
         ("zstd;q=0, *", Some("gzip")),
         ("gzip;q=0", None),
         ("gzip;q=x", None),
-        ("br", None),
+        ("br", Some("br")),
+        ("deflate", None),
         ("identity, gzip;q=0.5", None),
         ("identity, gzip", Some("gzip")),
         ("", None),
@@ -141,7 +143,7 @@ fn large_bodies_arrive_whole_and_connections_are_used_again() {
     let sent = response(200, &[JSON], &body);
     let backend = site.start("a", move |_| sent.clone());
     let mut client = site.shard.connect();
-    for coding in ["zstd", "gzip", "zstd"] {
+    for coding in ["zstd", "gzip", "br", "zstd"] {
         client.write(
             format!("GET / HTTP/1.1\r\nhost: a.test\r\naccept-encoding: {coding}\r\n\r\n")
                 .as_bytes(),
@@ -165,8 +167,23 @@ fn large_bodies_arrive_whole_and_connections_are_used_again() {
 }
 
 #[test]
+fn each_coding_is_at_least_as_small_as_the_fastest_level_of_gzip() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../LICENSE");
+    let reference = std::process::Command::new("gzip")
+        .args(["-1", "-c", path])
+        .output()
+        .unwrap();
+    let (site, body) = (site(), std::fs::read_to_string(path).unwrap());
+    site.start("a", move |_| response(200, &[JSON], &body));
+    for coding in ["gzip", "br"] {
+        let size = site.get("/", &[("accept-encoding", coding)]).body.len();
+        assert!(size <= reference.stdout.len(), "{coding}: {size}");
+    }
+}
+
+#[test]
 fn a_pause_of_the_backend_flushes_and_trailers_follow() {
-    for coding in ["zstd", "gzip"] {
+    for coding in ["zstd", "gzip", "br"] {
         let (site, barrier) = (site(), Arc::new(Barrier::new(2)));
         let shared = Arc::clone(&barrier);
         let backend = Scripted::new(move |_, stream, _| {
@@ -204,7 +221,7 @@ fn a_truncated_body_does_not_look_complete() {
         write!(stream, "{CHUNKED}5\r\nfirst\r\n").unwrap();
     });
     site.shard.backend("a", Http1, &[backend.address]);
-    for coding in ["zstd", "gzip"] {
+    for coding in ["zstd", "gzip", "br"] {
         let response =
             Message::next(&mut site.send("GET", "/", &[("accept-encoding", coding)], ""));
         assert!(response.is_none_or(

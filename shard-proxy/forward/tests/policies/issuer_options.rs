@@ -101,7 +101,7 @@ fn an_issuer_with_tenants_admits_only_the_listed_ones() {
 fn a_public_client_logs_in_and_reads_signed_user_info() {
     let provider = Provider::start();
     let site = Site::new([oidc(&provider, |login| {
-        (login.client, login.options.public_client_id) = (None, Some(CLIENT.into()));
+        (login.client, login.options.client_id) = (None, Some(CLIENT.into()));
     })]);
     let mut state = provider.state();
     (state.is_client_public, state.signs_user_info) = (true, true);
@@ -197,4 +197,41 @@ fn a_failed_login_shows_the_error_of_the_issuer() {
         "{}",
         response.text()
     );
+}
+
+#[test]
+fn the_id_of_a_client_can_be_outside_its_secret() {
+    let provider = Provider::start();
+    let content = api_snapshot::policy_facts::DataContent::OidcSecret;
+    let site = Site::new([oidc(&provider, |login| {
+        (login.client, login.options.client_id) = (
+            Some(crate::site::data_key(content.clone())),
+            Some(CLIENT.into()),
+        );
+    })]);
+    let client = api_snapshot::policy_facts::PolicyData::OidcClient {
+        id: String::new(),
+        secret: crate::issuer::CLIENT_SECRET.into(),
+    };
+    site.set_data(content, Some(client));
+    assert_eq!(Browser::default().open(&site, &provider, "/").status(), 200);
+}
+
+#[test]
+fn a_refresh_that_proves_less_than_the_login_ends_the_session() {
+    for refreshed in [json!({"groups": ["guests"], "aud": "other"}), json!({})] {
+        let (provider, mut browser) = (Provider::start(), Browser::default());
+        let mut deny = allow_claim("groups", "guests");
+        deny.allows = false;
+        let login = oidc(&provider, |login| login.options.refreshes_claims = true);
+        let site = site_with([login, authorization(&[deny], true)]);
+        provider.state().discovery = json!({"userinfo_endpoint": null});
+        provider.state().claims = json!({"groups": ["guests"]});
+        provider.state().tokens = json!({"expires_in": 2});
+        assert_eq!(browser.open(&site, &provider, "/").status(), 403);
+        provider.state().claims = refreshed;
+        let end = now() + 2;
+        wait_for(|| (now() >= end).then_some(()));
+        assert_eq!(browser.send(&site, "/", &[]).status(), 401);
+    }
 }

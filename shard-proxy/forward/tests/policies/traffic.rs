@@ -213,6 +213,42 @@ fn a_compressed_body_counts_and_passes_as_it_was_sent() {
 }
 
 #[test]
+fn response_headers_also_change_refusals() {
+    let header = api_snapshot::config::NameValue {
+        name: "x-frame-options".into(),
+        value: "DENY".into(),
+    };
+    let changes = api_snapshot::config::HeaderChanges {
+        set: vec![header],
+        add: Vec::new(),
+        remove: vec!["x-powered-by".into(), "content-length".into()],
+    };
+    let site = Site::new([
+        PolicyField::ResponseHeaders(changes),
+        PolicyField::Csrf(Vec::new()),
+    ]);
+    site.start("a", |_| {
+        response(
+            200,
+            &[("x-frame-options", "other"), ("x-powered-by", "php")],
+            "body",
+        )
+    });
+    let refused =
+        Message::read(&mut site.send("POST", "/", &[("sec-fetch-site", "cross-site")], ""));
+    for (response, status) in [(site.get("/", &[]), 200), (refused, 403)] {
+        assert_eq!(
+            (response.status(), response.headers("x-frame-options")),
+            (status, vec!["DENY"])
+        );
+        assert!(
+            response.header("x-powered-by").is_none()
+                && response.header("content-length").is_some()
+        );
+    }
+}
+
+#[test]
 fn a_backend_supplies_error_pages_and_its_failure_keeps_the_error() {
     let site = Site::new([PolicyField::ErrorPages(vec![ErrorPage {
         statuses: vec![404],

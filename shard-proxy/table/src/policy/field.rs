@@ -8,6 +8,7 @@ use api_snapshot::config::{
 };
 use http::HeaderName;
 
+use crate::filter::compile_headers;
 use crate::invalid::InvalidValue;
 use crate::step::{
     AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Csrf, Login,
@@ -89,6 +90,9 @@ impl<B> Effect<B> {
             }
             PolicyField::BodyLimit(bytes) => Step::BodyLimit(bytes),
             PolicyField::Compression(spec) => Step::Compression(Arc::new(Compression(spec))),
+            PolicyField::ResponseHeaders(changes) => {
+                Step::ResponseHeaders(Arc::new(compile_headers(changes)?))
+            }
             PolicyField::ErrorPages(pages) => Step::ErrorPages(
                 pages
                     .into_iter()
@@ -101,7 +105,8 @@ impl<B> Effect<B> {
 }
 
 impl<B> Field<B> {
-    pub(super) fn steps(&self) -> &[Step<B>] {
+    /// What it does with a request.
+    pub fn steps(&self) -> &[Step<B>] {
         match &self.effect {
             Effect::Steps(steps) => steps,
             Effect::Timeouts(_) | Effect::Retry(_) => &[],

@@ -42,8 +42,11 @@ const AUTHORIZERS: u8 = 14;
 /// The position of a step among those of the policies.
 fn position<B>(step: &Step<B>) -> u8 {
     match step {
-        // These three only prepare, and must also apply to refusals.
-        Step::ErrorPages(_) | Step::Compression(_) | Step::RemoveHeaders(_) => 0,
+        // These only prepare, and must also apply to refusals.
+        Step::ErrorPages(_)
+        | Step::Compression(_)
+        | Step::ResponseHeaders(_)
+        | Step::RemoveHeaders(_) => 0,
         Step::KeepHeaders(_) => BY_IDENTITY,
         Step::Fail => 1,
         // A preflight request has no credentials, and a script can read a refusal only with these headers.

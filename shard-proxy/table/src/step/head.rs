@@ -228,6 +228,10 @@ impl<'a> ResponseHead<'a> {
         self.headers.insert(name, value);
     }
 
+    pub(super) fn change(&mut self, changes: &crate::HeaderOps) {
+        crate::message::filters::change_response(self.headers, changes);
+    }
+
     /// Adds a line.
     pub fn append(&mut self, name: HeaderName, value: HeaderValue) {
         self.headers.append(name, value);

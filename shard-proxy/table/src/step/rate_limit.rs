@@ -95,6 +95,14 @@ impl RateLimit {
         }
     }
 
+    /// The headers in its key.
+    pub(crate) fn headers(&self) -> impl Iterator<Item = &HeaderName> {
+        self.by.iter().filter_map(|part| match part {
+            Part::Header(name) => Some(name),
+            _ => None,
+        })
+    }
+
     /// The claims in its key.
     pub(crate) fn claims(&self) -> impl Iterator<Item = &String> {
         self.by.iter().filter_map(|part| match part {

@@ -1,5 +1,7 @@
 //! What the steps of a request do with its response, also with an error of the proxy itself.
 
+use std::sync::Arc;
+
 use api_snapshot::config::Coding;
 use bytes::Bytes;
 use http::{Request, StatusCode};
@@ -9,6 +11,7 @@ use super::concurrency::Permit;
 use super::cors_response::CrossOrigin;
 use super::error_pages::{PageContent, Pages};
 use super::head::ResponseHead;
+use crate::filter::HeaderOps;
 use crate::message::header_change::{Action, HeaderChange};
 use crate::message::headers::is_framing;
 
@@ -21,6 +24,7 @@ pub struct ResponseHooks<B> {
     pub permit: Option<Box<Permit>>,
     pub(super) pages: Option<Pages<B>>,
     pub(super) compression: Option<Negotiated>,
+    pub(super) headers: Option<Arc<HeaderOps>>,
     pub(super) cors: Option<CrossOrigin>,
 }
 
@@ -42,6 +46,7 @@ impl<B> Default for ResponseHooks<B> {
             permit: None,
             pages: None,
             compression: None,
+            headers: None,
             cors: None,
         }
     }
@@ -72,6 +77,10 @@ impl<B> ResponseHooks<B> {
             apply(change, head);
         }
         let page = self.pages.and_then(|pages| pages.replace(head, load));
+        // Before the compression, whose headers must describe the body.
+        if let Some(changes) = &self.headers {
+            head.change(changes);
+        }
         let change = match (page, self.compression) {
             (Some(page), _) => BodyChange::Replace(page),
             (None, Some(negotiated)) => negotiated

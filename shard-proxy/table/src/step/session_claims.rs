@@ -185,6 +185,16 @@ impl WantedClaims<'_> {
             || self.optional.iter().any(|used| used.is_absent_in(all))
     }
 
+    /// Whether `all` lacks a wanted claim that `earlier` has.
+    pub fn lacks_any_of(&self, earlier: &Value, all: &Value) -> bool {
+        let used = self.required.iter().chain(&self.optional);
+        let of_rules = used
+            .flat_map(|used| used.compared().chain(&used.whole))
+            .map(String::as_str);
+        let mut names = of_rules.chain(self.of_login.iter().copied());
+        names.any(|name| find(earlier, name).is_some() && find(all, name).is_none())
+    }
+
     /// Gives up the optional namespaces that use an absent claim. Call it if the issuer has not said whether the user has these claims.
     pub fn drop_unknown(&mut self, all: &Value) {
         self.optional.retain(|used| !used.is_absent_in(all));

@@ -490,11 +490,11 @@ spec:
                     type: string
                   pathPrefix:
                     description: >-
-                      Precedes the path of the request, as in Envoy. The call has the method of the
-                      request.
+                      Precedes the path of the request, as in Envoy. It can end with the start of a
+                      query, such as ?path=. The call has the method of the request.
                     maxLength: 1024
                     nullable: true
-                    pattern: ^/[-A-Za-z0-9/._~!$&'()*+,;=:@%]*$
+                    pattern: ^/[-A-Za-z0-9/._~!$&'()*+,;=:@%?]*$
                     type: string
                   protocol:
                     description: HTTP (default), or GRPC for the protocol ext_authz of Envoy.
@@ -782,6 +782,11 @@ spec:
                       type: object
                     maxItems: 16
                     type: array
+                  clientID:
+                    description: It replaces the key client-id. Without secretRef, the client is public.
+                    nullable: true
+                    pattern: ^[ -~]{1,256}$
+                    type: string
                   discoveryURL:
                     description: The discovery document, if it is not below the issuer, as with Azure AD B2C.
                     maxLength: 1024
@@ -874,11 +879,6 @@ spec:
                       type: object
                     maxItems: 16
                     type: array
-                  publicClientID:
-                    description: The ID of a client without a secret.
-                    nullable: true
-                    pattern: ^[ -~]{1,256}$
-                    type: string
                   refreshClaims:
                     description: >-
                       Whether shards use the refresh token to update the claims of a session also
@@ -923,8 +923,8 @@ spec:
                 - issuer
                 type: object
                 x-kubernetes-validations:
-                - message: set either secretRef or publicClientID
-                  rule: has(self.secretRef) != has(self.publicClientID)
+                - message: set secretRef; for a client without a secret, set clientID
+                  rule: has(self.secretRef) || has(self.clientID)
                 - message: set either discoveryURL or endpoints
                   rule: "!(has(self.discoveryURL) && has(self.endpoints))"
               satisfy:

@@ -59,9 +59,9 @@ spec:
                   types:
                     description: "The preferred one first; default: Zstd, Gzip."
                     items:
-                      pattern: ^(Zstd|Gzip)$
+                      pattern: ^(Zstd|Brotli|Gzip)$
                       type: string
-                    maxItems: 2
+                    maxItems: 3
                     minItems: 1
                     type: array
                 type: object
@@ -90,7 +90,8 @@ spec:
                   Inherited fields that do not apply to the targets. Those from a policy with the
                   strategy Overrides or Additive still apply.
                 items:
-                  pattern: ^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages)$
+                  pattern: >-
+                    ^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders)$
                   type: string
                 maxItems: 16
                 minItems: 1
@@ -295,6 +296,60 @@ spec:
                 required:
                 - maxSize
                 type: object
+              responseHeaders:
+                description: >-
+                  Changes the headers of all responses of the targets, also of errors, after the
+                  filters of the rule.
+                nullable: true
+                properties:
+                  add:
+                    description: They follow the headers with their names.
+                    items:
+                      description: A header with the limits of a ResponseHeaderModifier.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 4096
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                  remove:
+                    description: Names.
+                    items:
+                      pattern: ^[-A-Za-z0-9_.]{1,256}$
+                      type: string
+                    maxItems: 16
+                    type: array
+                  set:
+                    description: They replace the headers with their names.
+                    items:
+                      description: A header with the limits of a ResponseHeaderModifier.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 4096
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                type: object
               retry:
                 description: Retries. Those of a rule win, except over the strategy Overrides.
                 nullable: true
@@ -464,7 +519,7 @@ spec:
               rule: >-
                 has(self.disable) || has(self.timeouts) || has(self.retry) ||
                 has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) ||
-                has(self.errorPages)
+                has(self.errorPages) || has(self.responseHeaders)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
               rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
             - message: a policy that selects routes cannot have the strategy Overrides; remove strategy

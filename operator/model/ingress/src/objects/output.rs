@@ -15,7 +15,7 @@ use crate::values::Parsed;
 /// An object that stands for a part of an Ingress.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Generated {
-    /// The Ingress. If several share the object, the first one.
+    /// The Ingress, or the policy of another gateway. If several share the object, the first one.
     pub ingress: ObjectKey,
     /// The object.
     pub document: Document,
@@ -185,8 +185,11 @@ impl<'a> Output<'a> {
 }
 
 impl Generated {
-    /// Fails if the operator would not serve all of it.
-    pub(crate) fn decode(&self) -> Parsed<Object> {
+    /// The object as the operator reads it.
+    ///
+    /// # Errors
+    /// If the operator would not serve all of it.
+    pub fn decode(&self) -> Result<Object, String> {
         let mistake = match decode(&self.document, &Provenance::default()) {
             Decoded::Rejected(rejected) => rejected.message(),
             Decoded::Object(Object::RouteFilter(RouteFilter {
@@ -227,7 +230,7 @@ impl Generated {
 }
 
 /// The document of an object with these other fields.
-pub(crate) fn document(key: &ObjectKey, version: &str, mut object: Value) -> Document {
+pub fn document(key: &ObjectKey, version: &str, mut object: Value) -> Document {
     object["apiVersion"] = json!(format!("{}/{version}", key.group).trim_start_matches('/'));
     object["kind"] = json!(key.kind);
     object["metadata"]["namespace"] = json!(key.namespace);
@@ -248,7 +251,7 @@ pub(super) fn target_refs(kind: Kind, name: &str) -> Value {
 }
 
 /// Removes the fields that are null or have no content. Returns whether content remains.
-pub(super) fn prune(value: &mut Value) -> bool {
+pub fn prune(value: &mut Value) -> bool {
     match value {
         Value::Object(fields) => {
             fields.retain(|_, field| prune(field));

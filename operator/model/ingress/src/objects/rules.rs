@@ -59,12 +59,14 @@ impl<'a> Rules<'a> {
         path_match: &Value,
         output: &mut Output<'_>,
     ) -> Vec<Value> {
+        let allows_underscores = self.config.request_headers["allowUnderscores"] == true;
         // They stay in one route with the rules of a canary, so that their order decides.
         let of_header = |condition: &Condition| match condition {
             Condition::Header { name, expression } => {
-                vec![
-                    json!({"path": path_match, "headers": [{"type": "RegularExpression", "name": name, "value": expression}]}),
-                ]
+                // In nginx, both spellings are one variable.
+                let other = Some(name.replace('-', "_"))
+                    .filter(|other| allows_underscores && other != name);
+                Vec::from_iter([name].into_iter().chain(&other).map(|name| json!({"path": path_match, "headers": [{"type": "RegularExpression", "name": name, "value": expression}]})))
             }
             Condition::Methods(_) => Vec::new(),
         };
@@ -212,7 +214,16 @@ impl<'a> Rules<'a> {
         }));
         main_ref["weight"] = json!(canary.main_weight);
         canary_ref["weight"] = json!(canary.weight);
-        rules.push(rule(None, &[&main_ref, &canary_ref]));
+        // The main Service can be the canary of another host, and would then fail over to a backendRef with the weight 0.
+        let both = [&main_ref, &canary_ref];
+        rules.push(rule(
+            None,
+            if canary.weight == 0 {
+                &both[..1]
+            } else {
+                &both
+            },
+        ));
         rules
     }
 

@@ -3,14 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::annotations::Annotations;
-use crate::config::Config;
 use crate::services::Services;
 use crate::values::{self, Parsed, duration, number, one_of};
 
 /// The fields of a TrafficPolicy.
 pub(super) fn traffic_policy(
     annotations: &mut Annotations<'_>,
-    config: &Config,
+    compression: &Value,
     services: &Services<'_>,
 ) -> Value {
     let body_size = annotations
@@ -29,7 +28,7 @@ pub(super) fn traffic_policy(
         "rateLimits": rate_limits(annotations, exempt.as_deref()),
         "concurrency": per_client.map(|count| json!({"perClient": count, "exceptClientIPs": exempt})),
         "errorPages": error_pages(annotations, services),
-        "compression": config.compression,
+        "compression": compression,
     })
 }
 

@@ -10,6 +10,9 @@ const METHODS: [&str; 8] = [
     "GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "TRACE", "PATCH",
 ];
 
+/// Names of headers, and starts of names.
+const SET_BY_SHARDS: &str = "connection forwarded proxy ssl-client- transfer-encoding x-forwarded- x-original-forwarded- x-real-ip x-request-id x-scheme";
+
 pub(super) enum Test {
     Path(Pattern),
     Request(Condition),
@@ -30,13 +33,11 @@ impl Condition {
     /// The values of `block-user-agents` or `block-referers`, which are keys of a `map`.
     pub(crate) fn of_map(name: &str, text: &str) -> Parsed<Self> {
         let alternatives = values::list(text, |key| {
+            let key = key.trim_matches(['"', '\'']);
             match (key.strip_prefix("~*"), key.strip_prefix('~')) {
                 (Some(regex), _) => Ok(format!("(?i:{})", whole_value(regex)?)),
                 (None, Some(regex)) => Ok(format!("(?:{})", whole_value(regex)?)),
-                (None, None) => Ok(format!(
-                    "(?i:{})",
-                    regex_syntax::escape(key.trim_matches('"'))
-                )),
+                (None, None) => Ok(format!("(?i:{})", regex_syntax::escape(key))),
             }
         })?;
         Self::of_header(name, alternatives.join("|"))
@@ -99,8 +100,9 @@ pub(super) fn parse(words: &[&str]) -> Parsed<Test> {
                 .ok_or_else(unsupported)?
                 .replace('_', "-");
             // Shards replace these headers before they match a request.
-            if name.starts_with("x-forwarded-")
-                || ["forwarded", "x-real-ip", "x-request-id", "connection"].contains(&name.as_str())
+            if SET_BY_SHARDS
+                .split(' ')
+                .any(|own| own == name || own.ends_with('-') && name.starts_with(own))
             {
                 return Err(format!("shards set {name} themselves"));
             }

@@ -21,12 +21,18 @@ pub(super) fn revoked(text: &[u8]) -> Result<Vec<Revoked>, String> {
     let lists: Result<Vec<_>, _> =
         CertificateRevocationListDer::pem_slice_iter(lines.as_bytes()).collect();
     let mut lists = lists.map_err(|_| format!("ca.crl has a damaged block; {fix}"))?;
+    // The reader skips a block whose marker is damaged.
+    if pem.matches("X509 CRL").count() != 2 * lists.len() {
+        return Err(format!("ca.crl has a damaged block; {fix}"));
+    }
     if lists.is_empty() {
         lists.push(text.into());
     }
     let parse = |der: &CertificateRevocationListDer<'_>| {
         let (_, list) = x509_parser::parse_x509_crl(der)
-            .map_err(|_| format!("ca.crl is not a revocation list; {fix}"))?;
+            .ok()
+            .filter(|(rest, _)| rest.is_empty())
+            .ok_or_else(|| format!("ca.crl is not a revocation list; {fix}"))?;
         Ok(Revoked {
             issuer: list.issuer().as_raw().to_vec(),
             serials: list

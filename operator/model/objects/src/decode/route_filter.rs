@@ -20,7 +20,8 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem
         spec.direct_response
             .map(|spec| Filter::DirectResponse(response(spec, 200))),
         spec.while_asleep.map(while_asleep),
-        spec.success_headers.map(success_headers),
+        spec.success_headers
+            .map(|spec| Filter::SuccessHeaders(header_changes(spec.set, spec.add, &[]))),
         spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
             pattern: rewrite.pattern,
             substitution: rewrite.substitution,
@@ -96,18 +97,22 @@ fn while_asleep(spec: route_filter::WhileAsleep) -> Filter {
     Filter::WhileAsleep { wakes, response }
 }
 
-fn success_headers(spec: route_filter::SuccessHeaders) -> Filter {
-    let [set, add] = [spec.set, spec.add].map(|headers| {
+pub(super) fn header_changes(
+    set: Vec<route_filter::LongHeader>,
+    add: Vec<route_filter::LongHeader>,
+    remove: &[String],
+) -> HeaderChanges {
+    let [set, add] = [set, add].map(|headers| {
         list(Some(headers), |header| NameValue {
             name: header.name.to_ascii_lowercase(),
             value: header.value,
         })
     });
-    Filter::SuccessHeaders(HeaderChanges {
-        set,
-        add,
-        remove: Vec::new(),
-    })
+    let remove = remove
+        .iter()
+        .map(|name| name.to_ascii_lowercase())
+        .collect();
+    HeaderChanges { set, add, remove }
 }
 
 fn response(spec: route_filter::DirectResponse, default_status: i32) -> DirectResponse {

@@ -168,10 +168,9 @@ impl Decoder<'_> {
         let (kind, protocol) = match spec.protocol.as_deref() {
             Some("GRPC") => (RouteKind::GrpcRoute, AuthProtocol::Grpc),
             _ => {
-                let prefix = path(
-                    "extAuth.pathPrefix",
-                    spec.path_prefix.as_deref().unwrap_or("/"),
-                )?;
+                let text = spec.path_prefix.as_deref().unwrap_or("/");
+                let (prefix, query) = text.split_at(text.find('?').unwrap_or(text.len()));
+                let prefix = path("extAuth.pathPrefix", prefix)? + query;
                 let protocol = AuthProtocol::Http {
                     path_prefix: prefix.trim_end_matches('/').into(),
                     response_headers: lower(spec.allowed_response_headers),

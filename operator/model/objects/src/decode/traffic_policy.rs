@@ -13,6 +13,7 @@ use serde_json::Value;
 use super::duration::milliseconds;
 use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
+use super::route_filter::header_changes;
 use crate::spec::{Meta, Object};
 
 type Result<T = PolicyField> = std::result::Result<T, Problem>;
@@ -54,6 +55,13 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.concurrency.as_ref().map(concurrency),
         spec.compression.map(|spec| Ok(compression(spec))),
         (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
+        spec.response_headers.map(|spec| {
+            Ok(PolicyField::ResponseHeaders(header_changes(
+                spec.set,
+                spec.add,
+                &spec.remove,
+            )))
+        }),
     ];
     let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
     request_policy(object, meta, Kind::TrafficPolicy, fields, backends)
@@ -150,12 +158,10 @@ fn concurrency(spec: &crd::Concurrency) -> Result {
 }
 
 fn compression(spec: crd::Compression) -> PolicyField {
-    let coding = |name: &String| {
-        if name == "Zstd" {
-            Coding::Zstd
-        } else {
-            Coding::Gzip
-        }
+    let coding = |name: &String| match name.as_str() {
+        "Zstd" => Coding::Zstd,
+        "Brotli" => Coding::Brotli,
+        _ => Coding::Gzip,
     };
     PolicyField::Compression(Compression {
         codings: match spec.types.is_empty() {

@@ -70,7 +70,13 @@ impl Translation {
             .unwrap_or_default();
         update.mark_parents(
             view,
-            self.unowned_names.confirm(view, &parent, &held, &admitted),
+            self.unowned_names.confirm(
+                view,
+                &parent,
+                &held,
+                &admitted.hostnames,
+                admitted.wanted.is_empty(),
+            ),
         );
         let claims = self.record_quota(view, &object, !admitted.listeners.is_empty(), admitted);
         if let Some(former) = self

@@ -53,8 +53,6 @@ const CASES: &[(&str, &[&str])] = &[
     ("http uploads / -H X_Role:forged -H Proxy:forged -H X-Scheme:forged", &[r#""x-scheme":"http""#, r#""x-forwarded-scheme":"http""#, "!forged"]),
     ("http uploads / -H X-Forwarded-For:192.0.2.1", &[r#""x-original-forwarded-for":"192.0.2.1""#, r#""x-forwarded-for":"127."#]),
     ("http uploads / --interface 127.0.6.1", &[" 403"]),
-    ("http uploads / -A Evil/1.0", &[" 403"]),
-    ("http uploads / -A Wget/1.0", &[" 200"]),
     ("http portal /", &["x-frame-options: DENY", "x-robots-tag: noindex", "max-age=3600", r#""x-stage":"test""#, "!content-type:"]),
     ("http portal /metrics-old", &[" 403"]),
     ("http portal /a-long-path-of-the-ingress/.git/config", &[" 403"]),
@@ -126,15 +124,34 @@ fn annotations_have_their_effects_in_served_ingresses() {
 }
 
 #[test]
-fn the_server_snippet_of_the_controller_applies_to_each_host_that_a_shard_decrypts() {
+fn the_denials_of_the_controller_apply_to_each_host_that_a_shard_decrypts() {
     let passed = json!({"ssl-passthrough": "true"});
-    let ingresses = [ingress("plain", "plain", &["Prefix / main"], &json!({})), ingress("passed", "passed", &["Prefix / second"], &passed)];
-    let snippet = json!({"server-snippet": "location ~ /\\.env { deny all; }"});
-    let others = [service("main"), service("second"), config_map("ingress-nginx-controller", &snippet)];
+    let ingresses = [
+        ingress("plain", "plain", &["Prefix / main"], &json!({})),
+        ingress("passed", "passed", &["Prefix / second"], &passed),
+    ];
+    let snippet = json!({"server-snippet": "location ~ /\\.env { deny all; }", "block-user-agents": "\"~*^evil\",Wget"});
+    let others = [
+        service("main"),
+        service("second"),
+        config_map("ingress-nginx-controller", &snippet),
+    ];
     let migrated = Migrated::serve(Form::Original, &ingresses, &others);
-    for (scheme, host, expected) in [("http", "plain", " 403"), ("https", "passed", r#""backend":"second""#)] {
-        let response = output_of(migrated.curl().args(["-i", &format!("{scheme}://{}/a/.env", full_name(host))]));
-        assert!(response.contains(expected), "{response}");
+    for (scheme, host, path, agent, expected) in [
+        ("http", "plain", "/a/.env", "Good", " 403"),
+        ("http", "plain", "/", "Evil/1.0", " 403"),
+        ("http", "plain", "/", "Wget/1.0", " 200"),
+        (
+            "https",
+            "passed",
+            "/a/.env",
+            "Good",
+            r#""backend":"second""#,
+        ),
+    ] {
+        let url = format!("{scheme}://{}{path}", full_name(host));
+        let response = output_of(migrated.curl().args(["-i", "-A", agent, &url]));
+        assert!(response.contains(expected), "{url} {agent}: {response}");
     }
 }
 
@@ -148,7 +165,7 @@ fn check(form: Form) {
         secret("users", "Opaque", &json!({"auth": "ann:{PLAIN}secret"})),
         config_map("ingress-nginx-controller", &json!({
             "use-forwarded-headers": "true", "proxy-real-ip-cidr": "127.0.7.0/24", "add-headers": "apps/added", "proxy-set-headers": "apps/sent",
-            "block-cidrs": "127.0.6.0/24", "block-user-agents": "~*^evil,Wget",
+            "block-cidrs": "127.0.6.0/24",
             "http-snippet": "map $uri $unused { default 0; }",
         })),
         config_map("added", &json!({"X-Served-By": "edge"})),

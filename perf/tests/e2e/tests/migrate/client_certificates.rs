@@ -70,6 +70,17 @@ fn clients_and_their_headers_are_those_of_nginx() {
         json!({"auth-tls-secret": "clients", "auth-tls-pass-certificate-to-upstream": "true"});
     let mut mutual = ingress("mutual", "mutual", &["Prefix / main"], &annotations);
     mutual["spec"]["tls"] = json!([{"secretName": "server"}]);
+    let below = |issuer: &Issuer, name: &str, serial: u64| {
+        let mut params = CertificateParams::default();
+        (params.is_ca, params.serial_number) = (
+            IsCa::Ca(BasicConstraints::Unconstrained),
+            Some(serial.into()),
+        );
+        params.distinguished_name.push(DnType::CommonName, name);
+        CertifiedIssuer::signed_by(params, KeyPair::generate().unwrap(), issuer).unwrap()
+    };
+    let revoked_authority = below(&issuer, "revoked", 200);
+    let lowest = below(&revoked_authority, "lowest", 1);
     let others = [
         service("main"),
         secret(
@@ -80,7 +91,7 @@ fn clients_and_their_headers_are_those_of_nginx() {
         secret(
             "clients",
             "Opaque",
-            &json!({"ca.crt": issuer.pem(), "ca.crl": list}),
+            &json!({"ca.crt": issuer.pem() + &revoked_authority.pem() + &lowest.pem(), "ca.crl": list}),
         ),
     ];
     let served = Migrated::serve(Form::Original, &[mutual], &others);
@@ -93,6 +104,7 @@ fn clients_and_their_headers_are_those_of_nginx() {
         ("ca.crl", list.clone()),
         ("valid.pem", client(&issuer, 201)),
         ("revoked.pem", client(&issuer, 200)),
+        ("below.pem", client(&lowest, 2)),
     ] {
         fs::write(served.folder.path().join(name), text).unwrap();
     }
@@ -112,7 +124,7 @@ fn clients_and_their_headers_are_those_of_nginx() {
                 .join("\n"),
         )
     };
-    assert_eq!(headers_of("revoked.pem"), None);
+    assert_eq!(["revoked.pem", "below.pem"].map(headers_of), [None, None]);
     let ours = headers_of("valid.pem").unwrap();
     if let Some(nginx) = Nginx::start(served.folder.path(), SERVER) {
         let [valid, revoked] = ["valid.pem", "revoked.pem"]
@@ -122,10 +134,8 @@ fn clients_and_their_headers_are_those_of_nginx() {
     }
     // A damaged list could have any client.
     let good = json!(list).to_string();
-    for (old, new, is_admitted) in [
-        (&*good, "\"damaged\"", false),
-        ("\"damaged\"", &*good, true),
-    ] {
+    let damaged = json!(list.clone() + &list[1..]).to_string();
+    for (old, new, is_admitted) in [(&*good, &*damaged, false), (&*damaged, &*good, true)] {
         served.up.edit("others.yaml", |text| text.replace(old, new));
         wait_for("the new list", || {
             (headers_of("valid.pem").is_some() == is_admitted).then_some(())

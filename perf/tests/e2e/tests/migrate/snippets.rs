@@ -26,7 +26,8 @@ const SNIPPETS: &[[&str; 2]] = &[
     ["if ($host = other.test) { return 403; }", ""],
 ];
 /// A target, and flags of curl.
-const REQUESTS: [&str; 12] = [
+const REQUESTS: [&str; 13] = [
+    "/exact -Xdelete",
     "/status/200",
     "/status/404",
     "/status/503",

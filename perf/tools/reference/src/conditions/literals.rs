@@ -12,9 +12,10 @@ use crate::tokens::{Token, starts_with};
 const KINDS_FILE: &str = "api/src/kind.rs";
 
 /// Parts of the paths of code that has many such words and no access to a status. They also match in the checkouts of releases.
-const SKIPPED: [&str; 3] = [
+const SKIPPED: [&str; 4] = [
     "api/gateway-types/",        // generated from the CRDs of the Gateway API
     "api/monitoring/",           // dashboards and alerts
+    "/model/envoy/",             // values in the API of Envoy Gateway
     "/translate/src/feature.rs", // features of the Gateway API
 ];
 
@@ -28,7 +29,9 @@ const OTHER_WORDS: &[&str] = &[
     // Sections of `shardway plan`, its kind for an error without an object, and a value of `loadBalancing.scope`.
     "Problems", "Notes", "File", "Backends",
     // Values of `failoverTo`, `ingressNginx.clientCertificate` and `claims[].type`.
-    "Weighted", "Names", "Wildcard",
+    "Weighted", "Names", "Wildcard", "Brotli",
+    // Kinds of cert-manager and Envoy Gateway.
+    "Certificate", "ClusterIssuer", "Issuer", "Backend",
     // Policies of other gateways.
     "AuthPolicy", "AuthorizationPolicy", "EnvoyExtensionPolicy", "RateLimitPolicy", "RequestAuthentication",
     // The name of a server.

@@ -19,6 +19,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-source",         "api* operator-objects"),
     ("operator-index",          "api* operator-objects"),
     ("operator-ingress",        "api* operator-objects operator-index"),
+    // It reports with the verdicts of Ingresses.
+    ("operator-envoy",          "api* operator-objects operator-ingress"),
     ("operator-translate",      "api* operator-objects operator-index"),
     // Compares two states with the table that shards use.
     ("operator-effects",        "api* shard-proxy-table"),
@@ -40,7 +42,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // It holds no objects, so it needs neither the index nor the translation.
     ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source"),
     ("operator-sim",            "api* operator-* shard-proxy-subscribe shard-proxy-table"),
-    ("operator-cli",            "api* operator-client operator-console operator-effects operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
+    ("operator-cli",            "api* operator-client operator-console operator-effects operator-envoy operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-http2",       "api* shard-proxy-table"),

@@ -142,7 +142,7 @@ impl<'a> Passage<'a> {
         let (policies, table) = (&self.connection.worker.policies, self.table);
         let data = match &login.spec.client {
             Some(key) => policies.data(key),
-            None => login.spec.options.public_client_id.clone().map(|id| {
+            None => login.spec.options.client_id.clone().map(|id| {
                 Arc::new(Data::Credentials(PolicyData::OidcClient {
                     id,
                     secret: String::new(),
@@ -153,7 +153,7 @@ impl<'a> Passage<'a> {
         let sealer = Sealer::new(
             &self.gateway_secret()?,
             &login.id,
-            client(&data)?.secret,
+            client(login, &data)?.secret,
             self.host,
         );
         Ok(PreparedLogin {
@@ -206,7 +206,7 @@ impl PreparedLogin<'_> {
                 .ok_or(Cause::IssuerFailed)?,
             &[
                 ("response_type", "code"),
-                ("client_id", client(&self.data)?.id),
+                ("client_id", client(self.login, &self.data)?.id),
                 ("redirect_uri", &callback_url(login, head)),
                 ("scope", &login.spec.scopes.join(" ")),
                 ("state", &format!("{}.{state}", login.tag)),
@@ -247,7 +247,7 @@ impl PreparedLogin<'_> {
             return Ok(answered(redirect(url, cookies)?));
         }
         if let Some(url) = discovery.and_then(|discovery| discovery.logout_url.as_deref()) {
-            let url = with_parameters(url, &[("client_id", client(&self.data)?.id)]);
+            let url = with_parameters(url, &[("client_id", client(self.login, &self.data)?.id)]);
             let id_token = self
                 .sealed_session(head)
                 .and_then(|session| session.id_token);
@@ -271,9 +271,12 @@ impl PreparedLogin<'_> {
     }
 }
 
-fn client(data: &Data) -> Result<Client<'_>, Cause> {
+fn client<'a>(login: &'a Login<BackendHandle>, data: &'a Data) -> Result<Client<'a>, Cause> {
     match data {
-        Data::Credentials(PolicyData::OidcClient { id, secret }) => Ok(Client { id, secret }),
+        Data::Credentials(PolicyData::OidcClient { id, secret }) => Ok(Client {
+            id: login.spec.options.client_id.as_ref().unwrap_or(id),
+            secret,
+        }),
         _ => Err(Cause::PolicyFailed),
     }
 }

@@ -37,15 +37,17 @@ impl Decoder<'_> {
         };
         scopes.retain(|scope| scope != "openid");
         scopes.insert(0, "openid".into());
+        let content = match spec.client_id {
+            Some(_) => DataContent::OidcSecret,
+            None => DataContent::OidcClient,
+        };
         let lifetime = spec.session_lifetime.as_deref().unwrap_or("8h");
         Ok(PolicyField::Oidc(Box::new(OidcLogin {
             issuer: spec.issuer,
             backend: spec
                 .backend_ref
                 .map(|backend| self.backend("oidc", backend, RouteKind::HttpRoute)),
-            client: spec
-                .secret_ref
-                .map(|secret| self.secret(&secret, DataContent::OidcClient)),
+            client: spec.secret_ref.map(|secret| self.secret(&secret, content)),
             options,
             scopes,
             callback_path,
@@ -103,7 +105,7 @@ fn options(spec: &crd::Oidc) -> Result<LoginOptions> {
             spec.tenants.clone(),
             (!has_urls).then_some("discoveryURL"),
         )?,
-        public_client_id: spec.public_client_id.clone(),
+        client_id: spec.client_id.clone(),
         refreshes_claims: spec.refresh_claims.unwrap_or_default(),
         keeps_id_token: spec.logout_with_id_token.unwrap_or_default(),
     })

@@ -8,13 +8,12 @@ use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{Method, Request};
 use serde_json::Value;
-use shard_proxy_table::head::Response;
 
 use super::failure::IssuerError;
 use super::sealed::PendingLogin;
 use super::session::Session;
-use super::tokens::tokens_in;
-use super::user::UserSource;
+use super::tokens::{json_of, tokens_in};
+use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::cause::Cause;
 use crate::policy::{Discovery, unix_time};
@@ -45,7 +44,7 @@ pub(super) async fn redeem(
     code: &str,
     callback_url: &str,
 ) -> Result<Redeemed, Cause> {
-    let client = client(&prepared.data)?;
+    let client = client(prepared.login, &prepared.data)?;
     let fail = |reason: &str| {
         issuer.report(&discovery.issuer, reason);
         Cause::IssuerFailed
@@ -81,21 +80,29 @@ pub(super) async fn redeem(
     let id_token = tokens["id_token"]
         .as_str()
         .ok_or_else(|| fail("the response has no ID token"))?;
-    let claims = source
+    let mut claims = source
         .id_token(id_token)
         .await
-        .map_err(|reason| fail(&reason))?;
+        .map_err(|fault| fail(fault.reason()))?;
     if claims["nonce"] != pending.nonce() {
         return Err(fail("the ID token belongs to another login"));
     }
-    let wanted = prepared
+    let mut wanted = prepared
         .logins
         .wanted_claims(login, &pending.start.claim_namespaces);
-    let claims = source
-        .session_claims(wanted, claims, tokens["access_token"].as_str())
-        .await;
+    match source
+        .add_user_info(tokens["access_token"].as_str(), &wanted, &mut claims)
+        .await
+    {
+        Ok(()) => {}
+        // A rule could deny one of the required claims.
+        Err(Fault::Unavailable(_)) if !wanted.lacks_required(&claims) => {
+            wanted.drop_unknown(&claims);
+        }
+        Err(_) => return Err(Cause::IssuerFailed),
+    }
     let mut session = Session {
-        claims: claims.ok_or(Cause::IssuerFailed)?,
+        claims: wanted.select(&claims),
         until: unix_time() + u64::from(login.spec.lifetime_secs),
         id_token: login
             .spec
@@ -160,13 +167,4 @@ fn token_request(
     let body = body.finish();
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     (request.header(CONTENT_LENGTH, body.len()), body.into())
-}
-
-pub(super) fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
-    let status = response.status().as_u16();
-    if status == 429 || status >= 500 {
-        return Err(format!("the response has status {status}"));
-    }
-    serde_json::from_slice(response.body())
-        .map_err(|_| format!("the response has status {status}, and is not JSON"))
 }

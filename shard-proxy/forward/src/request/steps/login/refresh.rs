@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use http::header::{CACHE_CONTROL, SET_COOKIE};
 use serde_json::Value;
-use shard_proxy_table::step::{Identity, SessionClaims};
+use shard_proxy_table::step::{Identity, SessionClaims, WantedClaims};
 
 use super::failure::IssuerError;
 use super::redeem::request_tokens;
 use super::session::{Session, covers};
 use super::tokens::tokens_in;
-use super::user::UserSource;
+use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::GatewayTable;
 use crate::cause::Cause;
@@ -90,7 +90,7 @@ impl Passage<'_> {
             tag: login.tag.clone(),
             id: login.id,
             data: Arc::clone(&prepared.data),
-            subject: session.subject().to_owned(),
+            old_claims: session.claims.claims.clone().into(),
             namespaces: covered.chain(chain.claim_namespaces).cloned().collect(),
         };
         let call = Box::pin(async move {
@@ -137,17 +137,42 @@ struct Refresh {
     tag: String,
     id: [u8; 32],
     data: Arc<Data>,
-    subject: String,
+    old_claims: Value,
     /// The new claims must cover them.
     namespaces: Vec<String>,
 }
 
 impl Refresh {
+    async fn new_claims(
+        &self,
+        source: UserSource<'_>,
+        id_token: &str,
+        access_token: &str,
+        wanted: &WantedClaims<'_>,
+    ) -> Result<Value, Fault> {
+        let mut all = source.id_token(id_token).await?;
+        if all["sub"] != self.old_claims["sub"] {
+            return Err(Fault::Invalid(
+                "a refresh has returned the ID token of another user",
+            ));
+        }
+        // A refreshed token need not repeat a claim. Only UserInfo or a new login shows whether the user still has it.
+        if source.discovery.userinfo_url.is_none() && wanted.lacks_any_of(&self.old_claims, &all) {
+            return Err(Fault::Invalid(
+                "a refreshed ID token lacks a claim, so its user logs in again",
+            ));
+        }
+        source
+            .add_user_info(Some(access_token), wanted, &mut all)
+            .await?;
+        Ok(all)
+    }
+
     /// `None` if a later attempt can succeed.
     async fn call(&self, refresh_token: String) -> Option<Refreshed> {
-        let (issuer, client, logins) =
-            (&self.issuer, client(&self.data).ok()?, self.table.logins()?);
+        let (issuer, logins) = (&self.issuer, self.table.logins()?);
         let login = logins.get(&self.tag).filter(|login| login.id == self.id)?;
+        let client = client(login, &self.data).ok()?;
         let report = |reason: &str| issuer.report(&login.spec.issuer, reason);
         let discovery = issuer.endpoints(&login.spec).await?;
         let form = [
@@ -176,15 +201,17 @@ impl Refresh {
         // The issuer may not accept the old refresh token again. So if the new claims are not available, the old ones stay.
         let mut claims = None;
         if let Some(token) = response["id_token"].as_str() {
-            match source.id_token(token).await {
-                Ok(all) if all["sub"] != self.subject => return Some(Refreshed::Refused),
-                Ok(all) => {
-                    let wanted = logins.wanted_claims(login, &self.namespaces);
-                    claims = source
-                        .session_claims(wanted, all, Some(&tokens.access))
-                        .await;
+            let wanted = logins.wanted_claims(login, &self.namespaces);
+            match self
+                .new_claims(source, token, &tokens.access, &wanted)
+                .await
+            {
+                Ok(all) => claims = Some(wanted.select(&all)),
+                Err(Fault::Unavailable(reason)) => report(&reason),
+                Err(Fault::Invalid(reason)) => {
+                    report(reason);
+                    return Some(Refreshed::Refused);
                 }
-                Err(reason) => report(&reason),
             }
         }
         if tokens.bytes() > Tokens::BYTES_MAX

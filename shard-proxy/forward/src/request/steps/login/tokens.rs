@@ -1,7 +1,9 @@
-//! The lifetime of access tokens.
+//! The responses of an issuer, and the lifetime of access tokens.
 
 use api::ShardId;
+use bytes::Bytes;
 use serde_json::Value;
+use shard_proxy_table::head::Response;
 
 use crate::policy::{Tokens, unix_time};
 
@@ -9,6 +11,15 @@ use crate::policy::{Tokens, unix_time};
 const DEFAULT_SECS: u64 = 3600;
 /// A token that ends before the browser has returned to its page would cause a loop of logins.
 const SECS_MIN: u64 = 2;
+
+pub(super) fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
+    let status = response.status().as_u16();
+    if status == 429 || status >= 500 {
+        return Err(format!("the response has status {status}"));
+    }
+    serde_json::from_slice(response.body())
+        .map_err(|_| format!("the response has status {status}, and is not JSON"))
+}
 
 /// Unix time at which a shard renews tokens: after 70% to 95% of their lifetime. Each shard has another time, so that the browser usually
 /// has the new cookies before a second shard would use the same refresh token.

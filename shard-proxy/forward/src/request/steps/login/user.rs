@@ -5,9 +5,9 @@ use bytes::Bytes;
 use http::Request;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use serde_json::Value;
-use shard_proxy_table::step::{SessionClaims, WantedClaims};
+use shard_proxy_table::step::WantedClaims;
 
-use super::redeem::json_of;
+use super::tokens::json_of;
 use crate::policy::{Discovery, Expected};
 use crate::request::steps::authenticate::{reason, verify_remotely};
 use crate::request::steps::issuer::Issuer;
@@ -15,7 +15,7 @@ use crate::request::steps::issuer::Issuer;
 /// Tolerance for the clock of the issuer.
 const SKEW_SECS: u64 = 60;
 
-/// The issuer of one login. Its errors are reasons for the log.
+/// The issuer of one login.
 #[derive(Clone, Copy)]
 pub(super) struct UserSource<'a> {
     pub(super) issuer: &'a Issuer,
@@ -24,14 +24,23 @@ pub(super) struct UserSource<'a> {
     pub(super) client_id: &'a str,
 }
 
-enum UserInfoFault {
-    /// With the reason for the log.
+/// Each has the reason for the log.
+pub(super) enum Fault {
+    /// A later attempt can succeed.
     Unavailable(String),
-    /// The access token belongs to someone else than the ID token, so the login fails.
-    OtherUser,
+    Invalid(&'static str),
 }
 
-impl From<String> for UserInfoFault {
+impl Fault {
+    pub(super) fn reason(&self) -> &str {
+        match self {
+            Self::Unavailable(reason) => reason,
+            Self::Invalid(reason) => reason,
+        }
+    }
+}
+
+impl From<String> for Fault {
     fn from(reason: String) -> Self {
         Self::Unavailable(reason)
     }
@@ -39,7 +48,7 @@ impl From<String> for UserInfoFault {
 
 impl UserSource<'_> {
     /// The claims of a valid ID token. The caller checks the nonce.
-    pub(super) async fn id_token(self, token: &str) -> Result<Value, String> {
+    pub(super) async fn id_token(self, token: &str) -> Result<Value, Fault> {
         let claims = self.verify(token.as_bytes(), true).await?;
         match claims["sub"].is_string()
             && claims
@@ -47,44 +56,35 @@ impl UserSource<'_> {
                 .is_none_or(|party| party == self.client_id)
         {
             true => Ok(claims),
-            false => Err("the ID token has no sub, or belongs to another client".into()),
+            false => Err(Fault::Invalid(
+                "the ID token has no sub, or belongs to another client",
+            )),
         }
     }
 
-    /// The part of an ID token for a session. `None` if a rule could deny a claim that the issuer has not revealed.
-    pub(super) async fn session_claims(
+    /// Adds the wanted claims that the ID token lacks. Many issuers put only the subject into it.
+    pub(super) async fn add_user_info(
         self,
-        mut wanted: WantedClaims<'_>,
-        mut claims: Value,
         access_token: Option<&str>,
-    ) -> Option<SessionClaims> {
-        // Many issuers put only the subject into the ID token.
-        if let (Some(url), Some(token)) = (&self.discovery.userinfo_url, access_token)
-            && wanted.lacks_any(&claims)
-            && let Err(fault) = self.add_user_info(url, token, &wanted, &mut claims).await
-        {
-            let UserInfoFault::Unavailable(reason) = fault else {
-                self.issuer
-                    .report(url, "the UserInfo endpoint has not described this user");
-                return None;
-            };
-            self.issuer.report(url, &reason);
-            if wanted.lacks_required(&claims) {
-                return None;
+        wanted: &WantedClaims<'_>,
+        claims: &mut Value,
+    ) -> Result<(), Fault> {
+        match (&self.discovery.userinfo_url, access_token) {
+            (Some(url), Some(token)) if wanted.lacks_any(claims) => {
+                let added = self.call_user_info(url, token, wanted, claims).await;
+                added.inspect_err(|fault| self.issuer.report(url, fault.reason()))
             }
-            wanted.drop_unknown(&claims);
+            _ => Ok(()),
         }
-        Some(wanted.select(&claims))
     }
 
-    /// Adds the claims that the ID token lacks.
-    async fn add_user_info(
+    async fn call_user_info(
         self,
         url: &str,
         access_token: &str,
         wanted: &WantedClaims<'_>,
         claims: &mut Value,
-    ) -> Result<(), UserInfoFault> {
+    ) -> Result<(), Fault> {
         let request = Request::builder().header(AUTHORIZATION, format!("Bearer {access_token}"));
         let response = self.issuer.call(url, request, Bytes::new()).await?;
         // Entra ID always refuses an access token that was requested for another API.
@@ -97,13 +97,23 @@ impl UserSource<'_> {
             .get(CONTENT_TYPE)
             .is_some_and(|name| name.as_bytes().starts_with(b"application/jwt"));
         let user = match is_signed {
-            true => self.verify(response.body().trim_ascii(), false).await?,
+            true => self
+                .verify(response.body().trim_ascii(), false)
+                .await
+                .map_err(|fault| fault.reason().to_owned())?,
             false => json_of(&response)?,
         };
+        if user["sub"].is_null() {
+            return Err(Fault::Unavailable(
+                "the UserInfo endpoint has described no user".into(),
+            ));
+        }
         let user = user
             .as_object()
             .filter(|user| user.get("sub") == claims.get("sub"));
-        for (name, value) in user.ok_or(UserInfoFault::OtherUser)? {
+        for (name, value) in user.ok_or(Fault::Invalid(
+            "the UserInfo endpoint has described another user",
+        ))? {
             if claims.get(name).is_none() {
                 claims[name] = value.clone();
             }
@@ -111,7 +121,7 @@ impl UserSource<'_> {
         Ok(())
     }
 
-    async fn verify(self, token: &[u8], needs_expiry: bool) -> Result<Value, String> {
+    async fn verify(self, token: &[u8], needs_expiry: bool) -> Result<Value, Fault> {
         let expected = Expected {
             issuer: &self.discovery.issuer,
             tenants: self.login.options.tenants.as_deref(),
@@ -123,8 +133,8 @@ impl UserSource<'_> {
         let verified =
             verify_remotely(self.issuer, &self.discovery.keys_url, token, &expected).await;
         let (claims, ..) = verified
-            .map_err(|_| "the keys of the issuer are not available")?
-            .map_err(reason)?;
+            .map_err(|_| "the keys of the issuer are not available".to_owned())?
+            .map_err(|error| Fault::Invalid(reason(error)))?;
         Ok(claims)
     }
 }

@@ -1,0 +1,99 @@
+//! The backends that a SecurityPolicy calls. A Backend of Envoy Gateway becomes an XBackend.
+
+use api::{GATEWAY_GROUP, Kind};
+use operator_ingress::Verdict::{Changed, Omitted, Refused};
+use operator_ingress::{document, prune};
+use operator_objects::Document;
+use serde_json::{Value, json};
+
+use super::Context;
+use crate::spec::Spec;
+use crate::targets::items;
+
+/// Our form of `backendRef` or `backendRefs` below a path. Null without one.
+pub(super) fn backend(spec: &mut Spec, path: &str, context: Context<'_>) -> Value {
+    let convert = |item: &mut Spec| {
+        for name in ["group", "weight", "fallback"] {
+            item.take(name);
+        }
+        let reference =
+            Value::from_iter(["name", "namespace", "port"].map(|name| (name, item.take(name))));
+        if item.text("kind").is_none_or(|kind| kind == "Service") {
+            return reference;
+        }
+        external(item, &reference, context).unwrap_or_else(|| {
+            let message = "the input needs a Backend with this name, with one fqdn and without tls; or write an XBackend";
+            item.remark("kind", Refused, message);
+            reference
+        })
+    };
+    let mut all = spec.each(&format!("{path}.backendRef"), convert);
+    all.extend(spec.each(&format!("{path}.backendRefs"), convert));
+    if all.len() > 1 {
+        spec.remark(
+            &format!("{path}.backendRefs"),
+            Changed,
+            "only the first one gets calls",
+        );
+    }
+    all.into_iter().next().unwrap_or_default()
+}
+
+/// Adds an XBackend to the namespace of the policy, and returns the reference to it.
+fn external(
+    item: &mut Spec,
+    reference: &Value,
+    Context { policy, documents }: Context<'_>,
+) -> Option<Value> {
+    let namespace = reference["namespace"].as_str().unwrap_or(&policy.namespace);
+    let of_kind = |group: &'static str, kind: &'static str| {
+        documents
+            .iter()
+            .filter(move |one| one.group == group && one.kind == kind && one.namespace == namespace)
+    };
+    let backend = of_kind(crate::GROUP, "Backend").find(|one| reference["name"] == one.name)?;
+    let [endpoint] = &backend.object["spec"]["endpoints"].as_array()?[..] else {
+        return None;
+    };
+    let address = endpoint
+        .get("fqdn")
+        .filter(|_| backend.object["spec"].get("tls").is_none())?;
+    let is_for_backend = |policy: &&Document| {
+        items(&policy.object["spec"]["targetRefs"])
+            .any(|target| target["kind"] == "Backend" && target["name"] == backend.name)
+    };
+    let validation = of_kind(GATEWAY_GROUP, "BackendTLSPolicy")
+        .find(is_for_backend)
+        .map(|policy| &policy.object["spec"]["validation"]);
+    let is_local = namespace == policy.namespace;
+    if !is_local
+        && validation.is_some_and(|validation| validation.get("caCertificateRefs").is_some())
+    {
+        item.remark("namespace", Omitted, "the calls fail until you copy the CA of its BackendTLSPolicy into the namespace of this policy");
+    }
+    // Its BackendTLSPolicy can be missing from the input, and the calls have credentials.
+    if validation.is_none() && address["port"] == 443 {
+        item.remark("port", Refused, "the calls would be in clear text; add the BackendTLSPolicy of the Backend to the input");
+    }
+    item.remark(
+        "kind",
+        Changed,
+        "an XBackend, which needs the experimental CRDs and the Helm value operator.externalNames",
+    );
+    let mut spec = json!({
+        "type": "ExternalHostname",
+        "externalHostname": {"hostname": address["hostname"]},
+        "port": {"number": address["port"]},
+        "tls": validation.map(|validation| json!({"mode": "ServerOnly", "validation": validation})),
+    });
+    prune(&mut spec);
+    let name = if is_local {
+        backend.name.clone()
+    } else {
+        format!("{}-in-{namespace}", backend.name)
+    };
+    let key = Kind::XBackend.object(&policy.namespace, &name);
+    item.objects
+        .push(document(&key, "v1alpha1", json!({"spec": spec})));
+    Some(json!({"group": key.group, "kind": key.kind, "name": name}))
+}
