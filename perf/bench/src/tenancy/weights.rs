@@ -61,7 +61,15 @@ impl Layout {
                 (parent("Gateway", &spec), name.to_owned())
             }
         };
-        parent + &route(name, &reference, &format!("www.{name}"), REDIRECT)
+        // Each request fails these matches. Without their cost, the shard can be faster than its clients, and the weights have nothing to divide.
+        let other_client = |number| {
+            format!(
+                "{{headers: [{{type: RegularExpression, name: user-agent, value: '.*other{number}.*'}}]}}"
+            )
+        };
+        let matches = Vec::from_iter((0..60).map(other_client)).join(", ");
+        let rules = REDIRECT.replacen('[', &format!("[{{matches: [{matches}]}}, "), 1);
+        parent + &route(name, &reference, &format!("www.{name}"), &rules)
     }
 }
 
