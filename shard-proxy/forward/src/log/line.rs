@@ -174,7 +174,16 @@ fn without_url_secrets(mut value: String) -> String {
 }
 
 /// Java servers put the session into the last segment of a path if a client has no cookies.
+#[inline]
 fn without_session(path: &str) -> &str {
+    match path.as_bytes().contains(&b';') {
+        true => before_session(path),
+        false => path,
+    }
+}
+
+#[cold]
+fn before_session(path: &str) -> &str {
     const PARAMETER: &str = ";jsessionid=";
     let is_session = |at: &usize| {
         path.get(*at..at + PARAMETER.len())

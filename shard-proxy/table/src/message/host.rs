@@ -94,9 +94,10 @@ fn without_port(text: &str) -> Option<&str> {
         let port = &rest[end + 1..];
         return (port.is_empty() || is_port(port.strip_prefix(':')?)).then(|| &text[..end + 2]);
     }
-    match text.split_once(':') {
+    // For a text of this length, `split_once` costs more to set up than it saves.
+    match text.bytes().position(|byte| byte == b':') {
         None => Some(text),
-        Some((host, port)) => is_port(port).then_some(host),
+        Some(colon) => is_port(&text[colon + 1..]).then(|| &text[..colon]),
     }
 }
 
