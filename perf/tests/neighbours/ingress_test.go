@@ -26,7 +26,8 @@ spec:
     solvers: [{http01: {ingress: {ingressClassName: nginx}}}]
 `
 
-// siteManifest returns the Ingresses of NAME.example.com. The ConfigMap of ingress-nginx restricts /admin; the other paths override it.
+// siteManifest returns the Ingresses of NAME.example.org. The ConfigMap of ingress-nginx restricts /admin; the other paths override it.
+// The domain is its own, because other tests leave reserved names in the cluster.
 //
 // Only one Ingress publishes the name. Two statuses cannot change at once, so the record would sometimes have both addresses.
 func siteManifest(name string) string {
@@ -36,7 +37,7 @@ kind: Ingress
 metadata: {name: admin, labels: {dns: none}}
 spec:
   ingressClassName: nginx
-  rules: [{host: %[1]s.example.com, http: {paths: [{path: /admin, pathType: Prefix, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]
+  rules: [{host: %[1]s.example.org, http: {paths: [{path: /admin, pathType: Prefix, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -45,8 +46,8 @@ metadata:
   annotations: {cert-manager.io/issuer: pebble, nginx.ingress.kubernetes.io/whitelist-source-range: 0.0.0.0/0}
 spec:
   ingressClassName: nginx
-  tls: [{hosts: [%[1]s.example.com], secretName: %[1]s-tls}]
-  rules: [{host: %[1]s.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]
+  tls: [{hosts: [%[1]s.example.org], secretName: %[1]s-tls}]
+  rules: [{host: %[1]s.example.org, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]
 `, name)
 }
 
@@ -67,9 +68,9 @@ func TestIngress(t *testing.T) {
 	roots := startPebble(t, nginx)
 	startCertManager(t, gatewayFlags)
 	dns := start(t, built("external-dns"), "--source=ingress", "--source=gateway-httproute", "--policy=sync", "--label-filter=dns!=none",
-		"--provider=inmemory", "--inmemory-zone=example.com", "--kubeconfig", os.Getenv("KUBECONFIG")).log
+		"--provider=inmemory", "--inmemory-zone=example.org", "--kubeconfig", os.Getenv("KUBECONFIG")).log
 	site := func(name, path string) request {
-		return request{url: "https://" + name + ".example.com" + path, roots: roots, resolve: func() string {
+		return request{url: "https://" + name + ".example.org" + path, roots: roots, resolve: func() string {
 			all := published(dns, name)
 			return all[strings.LastIndex(all, " ")+1:]
 		}}
@@ -187,12 +188,12 @@ func installNginx(t *testing.T) string {
 	return release.field("service/ingress-nginx-controller", "status.loadBalancer.ingress.0.ip")
 }
 
-// published returns the addresses that NAME.example.com has had, from the log of external-dns.
+// published returns the addresses that NAME.example.org has had, from the log of external-dns.
 func published(log, name string) string {
 	// Without the log, requests fail.
 	text, _ := os.ReadFile(log)
 	var addresses []string
-	for _, match := range regexp.MustCompile(`(?:CREATE|UPDATE \(new\)): `+name+`\.example\.com \d+ IN A +(\S+)`).FindAllSubmatch(text, -1) {
+	for _, match := range regexp.MustCompile(`(?:CREATE|UPDATE \(new\)): `+name+`\.example\.org \d+ IN A +(\S+)`).FindAllSubmatch(text, -1) {
 		addresses = append(addresses, string(match[1]))
 	}
 	return changes(addresses)
