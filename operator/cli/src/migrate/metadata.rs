@@ -19,7 +19,11 @@ const LABELS_OF_TOOLS: [&str; 7] = [
     "helm.toolkit.fluxcd.io/",
     "kustomize.toolkit.fluxcd.io/",
 ];
-const EXTERNAL_DNS: &str = "external-dns.alpha.kubernetes.io/";
+/// The earlier and the current prefix of its annotations.
+const EXTERNAL_DNS: [&str; 2] = [
+    "external-dns.alpha.kubernetes.io/",
+    "external-dns.kubernetes.io/",
+];
 
 /// Whether the manifest leaves its namespace to kubectl or Kustomize.
 pub(super) fn lacks_namespace(document: &Document) -> bool {
@@ -49,7 +53,10 @@ pub(super) fn copy(conversion: &mut Conversion, documents: &[Document]) {
         }
         for (name, value) in entries("annotations") {
             // external-dns reads the target from the Gateway, and all else from routes.
-            let is_read = match name.strip_prefix(EXTERNAL_DNS) {
+            let is_read = match EXTERNAL_DNS
+                .iter()
+                .find_map(|start| name.strip_prefix(start))
+            {
                 Some("target") => document.kind == "Gateway",
                 Some(_) => document.kind.ends_with("Route"),
                 None => false,
