@@ -147,7 +147,7 @@ func TestIngress(t *testing.T) {
 	shop.renew("shop-tls", public)
 	eventually(t, "Ingresses after the challenge", 0, func() int { return len(shop.get("ingresses")) })
 	expect(t, "responses without Ingresses", "v1", public.outcomes())
-	expect(t, "the redirect", "308", request{address: shardway}.outcomes())
+	expect(t, "the redirect", "308", request{address: shardway, url: "http://shop.example.org/"}.outcomes())
 	expectStatuses("all statuses", history)
 	expect(t, "all records", history, published(dns, "shop"))
 	expect(t, "deleted records", "", regexp.MustCompile("DELETE: .*").FindString(read(t, dns)))
