@@ -1,15 +1,12 @@
 //! Reads the policies of Envoy Gateway, with the Gateways and routes that they target.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context, ensure};
 use api::GATEWAY_GROUP;
 use operator_envoy::{GROUP, KINDS, is_policy};
 use operator_objects::Document;
 
-use super::input::{Input, list};
+use super::input::{Input, list, unique_keys};
 use crate::cluster::Cluster;
-use crate::terminal::one_line;
 
 const NOTES: [&str; 2] = [
     "a policy of a route replaces only the fields of the policies in the input; convert all policies of a Gateway in one run",
@@ -22,18 +19,7 @@ pub(super) fn select(
     namespace: Option<&str>,
 ) -> anyhow::Result<Input> {
     documents.retain(|one| !is_policy(one) || namespace.is_none_or(|only| one.namespace == only));
-    let mut keys = BTreeSet::new();
-    for key in documents
-        .iter()
-        .filter(|one| is_policy(one))
-        .map(Document::key)
-    {
-        ensure!(
-            keys.insert(key.clone()),
-            "{} is defined twice; convert one environment at a time",
-            one_line(&key.to_string())
-        );
-    }
+    let keys = unique_keys(documents.iter().filter(|one| is_policy(one)))?;
     ensure!(!keys.is_empty(), "the input has no policy of {GROUP}");
     Ok(Input {
         documents,
@@ -47,6 +33,15 @@ pub(super) async fn from_cluster(
     namespace: Option<&str>,
 ) -> anyhow::Result<Vec<Document>> {
     let scope = namespace.map_or_else(String::new, |name| format!("/namespaces/{name}"));
+    let list_kind = async |group: &str, version: &str, kind: &str, plural: &str| {
+        list(
+            cluster,
+            group,
+            kind,
+            &format!("/apis/{group}/{version}{scope}/{plural}?"),
+        )
+        .await
+    };
     let policies = KINDS.map(|(kind, plural)| (GROUP, "v1alpha1", kind, plural));
     let targets = [
         ("Gateway", "gateways"),
@@ -58,13 +53,7 @@ pub(super) async fn from_cluster(
         .into_iter()
         .chain(targets.map(|(kind, plural)| (GATEWAY_GROUP, "v1", kind, plural)))
     {
-        let found = list(
-            cluster,
-            group,
-            kind,
-            &format!("/apis/{group}/{version}{scope}/{plural}?"),
-        )
-        .await;
+        let found = list_kind(group, version, kind, plural).await;
         documents.extend(found.with_context(|| format!("list {plural}.{group}"))?);
     }
     // Without them, the findings name the Backends that are missing.
@@ -77,13 +66,7 @@ pub(super) async fn from_cluster(
             "backendtlspolicies",
         ),
     ] {
-        let found = list(
-            cluster,
-            group,
-            kind,
-            &format!("/apis/{group}/{version}{scope}/{plural}?"),
-        )
-        .await;
+        let found = list_kind(group, version, kind, plural).await;
         let Ok(found) = found else {
             // A Backend without its BackendTLSPolicy would get calls in clear text.
             documents.retain(|one| one.kind != "Backend");

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
+use api::ObjectKey;
 use operator_ingress::{
     CONTROLLER_LABEL as LABEL, header_maps, is_config_of_controller, is_ingress,
 };
@@ -54,18 +55,7 @@ impl Input {
                 Ingress::class_of(&other.object).unwrap_or_default()
             )
         }));
-        let mut keys = BTreeSet::new();
-        for key in documents
-            .iter()
-            .filter(|one| is_ingress(one))
-            .map(Document::key)
-        {
-            ensure!(
-                keys.insert(key.clone()),
-                "{} is defined twice; convert one environment at a time",
-                one_line(&key.to_string())
-            );
-        }
+        let keys = unique_keys(documents.iter().filter(|one| is_ingress(one)))?;
         ensure!(
             !keys.is_empty(),
             "Ingresses in the input: {total}; none has the class {class} or no class{}; for another class, use --ingress-class",
@@ -79,6 +69,21 @@ impl Input {
             notes,
         })
     }
+}
+
+/// Fails if two documents define the same object.
+pub(super) fn unique_keys<'a>(
+    documents: impl Iterator<Item = &'a Document>,
+) -> anyhow::Result<BTreeSet<ObjectKey>> {
+    let mut keys = BTreeSet::new();
+    for key in documents.map(Document::key) {
+        ensure!(
+            keys.insert(key.clone()),
+            "{} is defined twice; convert one environment at a time",
+            one_line(&key.to_string())
+        );
+    }
+    Ok(keys)
 }
 
 fn find_config_map<'a>(
