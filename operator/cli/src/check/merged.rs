@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use api::{GatewayKey, Kind, ObjectKey, Problem, Revision, problem};
+use api::{GatewayKey, Kind, ObjectKey, Problem, Revision, RouteKey, problem};
+use api_snapshot::config::{AttachedHost, OidcLogin};
 use api_snapshot::{EntrySet, Op};
 use operator_objects::Document;
 use operator_translate::Translation;
@@ -29,39 +30,21 @@ pub(super) fn conflicts(
         // Without the Gateway, the input probably lacks its authentications too.
         let is_complete = keys.contains(&Kind::Gateway.object(&gateway.namespace, &gateway.name));
         let mut logins = HashMap::new();
-        let mut rules = Vec::from_iter(table.rules());
-        rules.sort_by_key(|rule| (&rule.route, rule.index));
-        for rule in rules {
-            for attachment in rule.attachments() {
-                let merged = attachment
-                    .listeners
-                    .iter()
-                    .filter_map(|listener| table.policies(listener, Some(rule)));
-                // A redirect to HTTPS needs no identity.
-                for policies in merged.filter(|policies| {
-                    rule.inherited_steps(policies, false).len() == policies.steps.len()
-                }) {
-                    for (field, conflict) in policies.conflicts() {
-                        if is_complete
-                            || matches!(
-                                conflict,
-                                Conflict::LimitByIdentityHeader(..) | Conflict::TokenBesidePassword
-                            )
-                        {
-                            found
-                                .entry((field.policy.clone(), conflict))
-                                .or_insert_with(|| rule.route.object());
-                        }
-                    }
-                    for (policy, client) in logins_of(policies) {
-                        for host in &attachment.hosts {
-                            let first = *logins.entry((host, client)).or_insert(policy);
-                            if first != policy {
-                                repeated_logins
-                                    .entry(policy.clone())
-                                    .or_insert_with(|| first.clone());
-                            }
-                        }
+        for (route, hosts, policies) in merged_policies(&table) {
+            for (field, conflict) in policies.conflicts() {
+                if is_complete || holds_with_any_gateway(&conflict) {
+                    found
+                        .entry((field.policy.clone(), conflict))
+                        .or_insert_with(|| route.object());
+                }
+            }
+            for (policy, login) in logins_of(policies) {
+                for host in hosts {
+                    let first = *logins.entry((host, login)).or_insert(policy);
+                    if first != policy {
+                        repeated_logins
+                            .entry(policy.clone())
+                            .or_insert_with(|| first.clone());
                     }
                 }
             }
@@ -77,6 +60,33 @@ pub(super) fn conflicts(
         .chain(logins)
         .filter(|(policy, _)| keys.contains(policy))
         .collect()
+}
+
+/// Whether a further authentication on the Gateway would leave the conflict as it is.
+fn holds_with_any_gateway(conflict: &Conflict) -> bool {
+    matches!(
+        conflict,
+        Conflict::LimitByIdentityHeader(..) | Conflict::TokenBesidePassword
+    )
+}
+
+/// The policies of each rule on each of its listeners, with its route and its hosts, in the order of the routes.
+fn merged_policies(table: &SubTable<()>) -> Vec<(&RouteKey, &[AttachedHost], &Policies<()>)> {
+    let mut rules = Vec::from_iter(table.rules());
+    rules.sort_by_key(|rule| (&rule.route, rule.index));
+    let mut all = Vec::new();
+    for rule in rules {
+        for attachment in rule.attachments() {
+            let listeners = attachment.listeners.iter();
+            let merged = listeners.filter_map(|listener| table.policies(listener, Some(rule)));
+            // A redirect to HTTPS skips the authentications, so it needs no identity.
+            let running = merged.filter(|policies| {
+                rule.inherited_steps(policies, false).len() == policies.steps.len()
+            });
+            all.extend(running.map(|policies| (&*rule.route, &attachment.hosts[..], &**policies)));
+        }
+    }
+    all
 }
 
 fn table(gateway: &GatewayKey, translation: &Translation) -> Option<SubTable<()>> {
@@ -95,9 +105,7 @@ fn table(gateway: &GatewayKey, translation: &Translation) -> Option<SubTable<()>
 }
 
 /// The policy of each login, with its settings.
-fn logins_of(
-    policies: &Policies<()>,
-) -> impl Iterator<Item = (&ObjectKey, &api_snapshot::config::OidcLogin)> {
+fn logins_of(policies: &Policies<()>) -> impl Iterator<Item = (&ObjectKey, &OidcLogin)> {
     policies
         .fields
         .iter()
