@@ -88,9 +88,7 @@ impl EventFilter {
         note: &str,
         now: Duration,
     ) -> Verdict {
-        let mut hasher = DefaultHasher::new();
-        (&regarding.uid, type_, reason, note).hash(&mut hasher);
-        let key = hasher.finish();
+        let key = key(regarding, type_, reason, note);
         let is_recent = |at: &Duration| now < *at + REPEAT_INTERVAL;
         if self.sent.get(&key).is_some_and(is_recent) {
             return Verdict::Repeated;
@@ -111,6 +109,23 @@ impl EventFilter {
         self.sent.insert(key, now);
         Verdict::Send
     }
+
+    /// For an Event that was not written.
+    pub(crate) fn forget(
+        &mut self,
+        regarding: &Regarding,
+        type_: EventType,
+        reason: &str,
+        note: &str,
+    ) {
+        self.sent.remove(&key(regarding, type_, reason, note));
+    }
+}
+
+fn key(regarding: &Regarding, type_: EventType, reason: &str, note: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (&regarding.uid, type_, reason, note).hash(&mut hasher);
+    hasher.finish()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::{ObjectKey, TenantDirectory};
+use api::{Kind, ObjectKey, TenantDirectory};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -13,17 +13,22 @@ use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::PostParams;
+use kube::core::DynamicObject;
 use kube::{Api, Client};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use crate::clock::Clock;
 use crate::event_filter::{EventFilter, Verdict};
+use crate::kinds::resource;
 
 /// Events that wait to be sent. When the queue is full, new ones are dropped.
 const QUEUE_MAX: usize = 256;
-/// Objects whose warnings wait for the rate limit. The warnings of further objects are dropped.
-const DEFERRED_OBJECTS_MAX: usize = 10_000;
+/// Objects whose warnings are sent again. Those of further objects get one attempt.
+const WARNED_OBJECTS_MAX: usize = 10_000;
+/// By default, the API server deletes an Event after one hour.
+const RENEWAL: Duration = Duration::from_mins(45);
+const RETRY: Duration = Duration::from_secs(30);
 /// Timeout for sending an Event.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -59,10 +64,13 @@ pub struct Regarding {
 pub struct EventRecorder {
     queue: mpsc::Sender<Record>,
     filter: Arc<Mutex<EventFilter>>,
-    deferred: Arc<Mutex<BTreeMap<ObjectKey, Vec<Record>>>>,
+    warnings: Arc<Mutex<Warnings>>,
     clock: Clock,
     counts: Arc<Counts>,
 }
+
+/// The current warnings of objects without conditions, each with the time at which it is sent next.
+type Warnings = BTreeMap<ObjectKey, Vec<(Record, Duration)>>;
 
 #[derive(Debug, Clone)]
 struct Record {
@@ -70,6 +78,8 @@ struct Record {
     type_: EventType,
     reason: String,
     note: String,
+    /// Its object may have been deleted since.
+    is_renewal: bool,
 }
 
 impl Record {
@@ -79,6 +89,7 @@ impl Record {
             type_,
             reason: truncated(reason, REASON_MAX).to_owned(),
             note: truncated(note, NOTE_BYTES_MAX).to_owned(),
+            is_renewal: false,
         }
     }
 }
@@ -109,11 +120,12 @@ impl EventRecorder {
     /// Starts the task that sends Events. `instance` is the name of the pod.
     pub fn start(client: Client, instance: &str, tenants: TenantDirectory) -> Self {
         let (queue, records) = mpsc::channel(QUEUE_MAX);
-        let counts = Arc::<Counts>::default();
-        let sending = send_all(client, instance.to_owned(), records, Arc::clone(&counts));
+        let recorder = Self::new(queue, Arc::default(), tenants);
+        let sending = recorder
+            .clone()
+            .send_all(client, instance.to_owned(), records);
         api_telemetry::task::spawn("events", sending);
-        let recorder = Self::new(queue, counts, tenants);
-        api_telemetry::task::spawn("deferred events", recorder.clone().send_deferred());
+        api_telemetry::task::spawn("deferred events", recorder.clone().send_due());
         recorder
     }
 
@@ -121,7 +133,7 @@ impl EventRecorder {
         let clock = Clock::start();
         Self {
             queue,
-            deferred: Arc::default(),
+            warnings: Arc::default(),
             filter: Arc::new(Mutex::new(EventFilter::new(tenants, clock.now()))),
             clock,
             counts,
@@ -140,37 +152,90 @@ impl EventRecorder {
         }
     }
 
-    /// Records all current warnings of an object that has no conditions, as reasons and notes. Those above the rate limit are sent later.
+    /// Records all current warnings of an object that has no conditions, as reasons and notes. Its user sees nothing else, so they are
+    /// sent again after the rate limit, after a failure, and before the API server deletes them.
     pub(crate) fn set_warnings<'a>(
         &self,
         regarding: &Regarding,
         warnings: impl Iterator<Item = (&'a str, &'a str)>,
     ) {
-        let records = warnings
-            .map(|(reason, note)| Record::new(regarding.clone(), EventType::Warning, reason, note));
-        let unsent = Vec::from_iter(records.filter(|record| !self.try_send(record)));
-        let mut deferred = self.deferred.lock();
-        deferred.remove(&regarding.object);
-        if deferred.len() >= DEFERRED_OBJECTS_MAX {
-            self.counts
-                .dropped
-                .fetch_add(unsent.len() as u64, Ordering::Relaxed);
-        } else if !unsent.is_empty() {
-            deferred.insert(regarding.object.clone(), unsent);
+        let now = self.clock.now();
+        let mut all = self.warnings.lock();
+        all.remove(&regarding.object);
+        let has_room = all.len() < WARNED_OBJECTS_MAX;
+        for (reason, note) in warnings {
+            let mut record = Record::new(regarding.clone(), EventType::Warning, reason, note);
+            record.is_renewal = self.try_send(&record);
+            if has_room {
+                let due = if record.is_renewal {
+                    now + RENEWAL
+                } else {
+                    now
+                };
+                all.entry(regarding.object.clone())
+                    .or_default()
+                    .push((record, due));
+            } else if !record.is_renewal {
+                self.counts.dropped.fetch_add(1, Ordering::Relaxed);
+            }
         }
     }
 
-    async fn send_deferred(self) {
+    /// For an object that is no longer served.
+    pub(crate) fn forget_warnings(&self, object: &ObjectKey) {
+        self.warnings.lock().remove(object);
+    }
+
+    /// Only the leader knows which warnings still hold.
+    pub(crate) fn forget_all_warnings(&self) {
+        self.warnings.lock().clear();
+    }
+
+    async fn send_due(self) {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
-            let mut limited_namespace = None;
-            self.deferred.lock().retain(|object, records| {
-                if limited_namespace.as_ref() != Some(&object.namespace) {
-                    records.retain(|record| !self.try_send(record));
-                    limited_namespace = (!records.is_empty()).then(|| object.namespace.clone());
+            let (now, mut limited_namespace) = (self.clock.now(), None);
+            for (object, records) in &mut *self.warnings.lock() {
+                for (record, due) in records.iter_mut().filter(|(_, due)| *due <= now) {
+                    if limited_namespace != Some(&object.namespace) && self.try_send(record) {
+                        (record.is_renewal, *due) = (true, now + RENEWAL);
+                    } else {
+                        limited_namespace = Some(&object.namespace);
+                    }
                 }
-                !records.is_empty()
-            });
+            }
+        }
+    }
+
+    /// Other Events get no retry, because the status of their object has the same information.
+    fn retry_warning(&self, failed: &Record) {
+        let mut all = self.warnings.lock();
+        let records = all.get_mut(&failed.regarding.object).into_iter().flatten();
+        for (record, due) in records.filter(|(record, _)| record.note == failed.note) {
+            *due = self.clock.now() + RETRY;
+            let mut filter = self.filter.lock();
+            filter.forget(
+                &record.regarding,
+                record.type_,
+                &record.reason,
+                &record.note,
+            );
+        }
+    }
+
+    async fn send_all(self, client: Client, instance: String, mut records: mpsc::Receiver<Record>) {
+        while let Some(record) = records.recv().await {
+            let object = &record.regarding.object;
+            let sent = tokio::time::timeout(SEND_TIMEOUT, send(&client, &instance, &record)).await;
+            match sent {
+                Ok(Ok(Sent::Written)) => drop(self.counts.written.fetch_add(1, Ordering::Relaxed)),
+                Ok(Ok(Sent::ObjectIsGone)) => self.forget_warnings(object),
+                failure => {
+                    tracing::debug!(%object, ?failure, "event was not written");
+                    self.counts.failed.fetch_add(1, Ordering::Relaxed);
+                    self.retry_warning(&record);
+                }
+            }
         }
     }
 
@@ -195,33 +260,32 @@ impl EventRecorder {
     }
 }
 
-async fn send_all(
-    client: Client,
-    instance: String,
-    mut records: mpsc::Receiver<Record>,
-    counts: Arc<Counts>,
-) {
-    while let Some(record) = records.recv().await {
-        // Events of cluster-scoped objects belong to the default namespace.
-        let namespace = match record.regarding.object.namespace.as_str() {
-            "" => "default",
-            namespace => namespace,
-        };
-        let api: Api<Event> = Api::namespaced(client.clone(), namespace);
-        let event = event(&record, namespace, &instance, Timestamp::now());
-        let parameters = PostParams::default();
-        let sent = tokio::time::timeout(SEND_TIMEOUT, api.create(&parameters, &event)).await;
-        // There is no retry: the status has the same information.
-        let count = match sent {
-            Ok(Ok(_)) => &counts.written,
-            Ok(Err(error)) => {
-                tracing::debug!(object = %record.regarding.object, %error, "event was not written");
-                &counts.failed
-            }
-            Err(_) => &counts.failed,
-        };
-        count.fetch_add(1, Ordering::Relaxed);
+#[derive(Debug)]
+enum Sent {
+    Written,
+    ObjectIsGone,
+}
+
+async fn send(client: &Client, instance: &str, record: &Record) -> kube::Result<Sent> {
+    let Regarding {
+        object, version, ..
+    } = &record.regarding;
+    // Events of cluster-scoped objects belong to the default namespace.
+    let namespace = match object.namespace.as_str() {
+        "" => "default",
+        namespace => namespace,
+    };
+    if let Some(kind) = Kind::of(object).filter(|_| record.is_renewal) {
+        let resource = resource(kind, version);
+        let objects = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &resource);
+        if objects.get_opt(&object.name).await?.is_none() {
+            return Ok(Sent::ObjectIsGone);
+        }
     }
+    let event = event(record, namespace, instance, Timestamp::now());
+    let events: Api<Event> = Api::namespaced(client.clone(), namespace);
+    events.create(&PostParams::default(), &event).await?;
+    Ok(Sent::Written)
 }
 
 fn event(record: &Record, namespace: &str, instance: &str, now: Timestamp) -> Event {
@@ -274,8 +338,6 @@ fn truncated(text: &str, bytes_max: usize) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use api::Kind;
-
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -292,8 +354,29 @@ mod tests {
         }
         recorder.set_warnings(&ingress(199), [].into_iter());
         assert!(records.len() < 100);
-        let _ = tokio::time::timeout(Duration::from_secs(300), recorder.send_deferred()).await;
+        let _ = tokio::time::timeout(Duration::from_secs(300), recorder.send_due()).await;
         assert_eq!(records.len(), 199);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_warning_is_sent_again_after_a_failure_and_before_it_expires() {
+        let (queue, mut records) = mpsc::channel(QUEUE_MAX);
+        let recorder = EventRecorder::new(queue, Arc::default(), TenantDirectory::default());
+        let ingress = Regarding {
+            object: Kind::Ingress.object("a", "shop"),
+            version: "v1".into(),
+            uid: "1".into(),
+        };
+        let pass = async |time| drop(tokio::time::timeout(time, recorder.clone().send_due()).await);
+        recorder.set_warnings(&ingress, [("Invalid", "no")].into_iter());
+        recorder.retry_warning(&records.try_recv().expect("the first attempt"));
+        pass(2 * RETRY).await;
+        assert_eq!(records.len(), 1);
+        pass(Duration::from_mins(55)).await;
+        assert_eq!(records.len(), 2);
+        recorder.forget_warnings(&ingress.object);
+        pass(2 * RENEWAL).await;
+        assert_eq!(records.len(), 2);
     }
 
     #[test]
@@ -307,6 +390,7 @@ mod tests {
             type_: EventType::Warning,
             reason: "Invalid".into(),
             note: "no".into(),
+            is_renewal: false,
         };
         let event = event(&record, "a", "pod-0", Timestamp::UNIX_EPOCH);
         assert!(event.metadata.name.is_some_and(|name| name.len() <= 253));

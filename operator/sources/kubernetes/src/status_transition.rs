@@ -38,12 +38,15 @@ pub(crate) fn transitions(
 /// The Events for the status of an Ingress. The API server does not have the previous conditions, so the recorder drops the repetitions.
 pub(crate) fn of_ingress(status: &Value) -> Vec<StatusTransition> {
     let conditions = list(status, "conditions").iter();
-    let reported =
-        conditions.filter(|one| one["type"] != types::PROPAGATED || one["status"] == "True");
+    // The edits of a held Ingress have no effect.
+    let is_held =
+        |one: &Value| one["reason"] == reasons::PINNED || one["reason"] == reasons::REVERTED;
+    let is_warning = |one: &Value| one["type"] != types::PROPAGATED || is_held(one);
+    let reported = conditions.filter(|one| is_warning(one) || one["status"] == "True");
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     reported
         .map(|one| StatusTransition {
-            is_warning: one["type"] != types::PROPAGATED,
+            is_warning: is_warning(one),
             reason: text(&one["reason"]),
             message: text(&one["message"]),
         })
@@ -276,6 +279,16 @@ mod tests {
             texts(Kind::HttpRoute, &degraded, &good),
             ["Recovered: Gateway web: the problem NoEndpoints has ended"]
         );
+    }
+
+    #[test]
+    fn a_pinned_ingress_gets_a_warning_and_a_waiting_one_nothing() {
+        let events = |reason| {
+            let status = json!({"conditions": [condition(types::PROPAGATED, "False", reason, 2)]});
+            Vec::from_iter(of_ingress(&status).iter().map(|one| one.is_warning))
+        };
+        assert_eq!(events(reasons::PINNED), [true]);
+        assert!(events(reasons::WAITING).is_empty());
     }
 
     #[test]

@@ -173,6 +173,9 @@ impl StatusWriter {
 
     /// Sets the client of a leader's term. Without one, [`StatusWriter::write`] returns all objects as waiting.
     pub fn lead(&self, client: Option<Client>) {
+        if let (None, Some(events)) = (&client, &self.events) {
+            events.forget_all_warnings();
+        }
         *self.client.lock() = client;
         self.scheduler.lock().forget_all_refusals();
     }
@@ -267,6 +270,9 @@ impl StatusWriter {
         } else {
             Api::all_with(client.clone(), &resource)
         };
+        if let (None, Some(events)) = (&status, &self.events) {
+            events.forget_warnings(&object);
+        }
         let mut status = status;
         if let Some(status) = &mut status {
             self.schemas.prune(&object, status);
