@@ -2,21 +2,24 @@
 //! never rejects an expression that the operator has accepted.
 
 mod alphabet;
+mod groups;
 mod positions;
 mod rewrite;
 mod sets;
+mod shared;
 mod syntax;
 mod table;
 mod work;
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::Arc;
 
 use regex_automata::nfa::thompson::{self, WhichCaptures};
 
 use self::alphabet::Alphabet;
+pub use self::groups::Groups;
 pub use self::rewrite::{PathRewrite, RewriteError};
 use self::sets::Sets;
+use self::shared::Shared;
 use self::table::{DEAD, Table};
 use self::work::Work;
 
@@ -80,21 +83,7 @@ impl Automaton<'_> {
     }
 }
 
-/// Expressions in use.
-struct Shared {
-    by_text: BTreeMap<Box<str>, Weak<Expression>>,
-    /// Number of entries at which the unused ones are removed.
-    swept_at: usize,
-}
-
-static SHARED: Mutex<Shared> = Mutex::new(Shared {
-    by_text: BTreeMap::new(),
-    swept_at: 0,
-});
-
-fn shared() -> MutexGuard<'static, Shared> {
-    SHARED.lock().unwrap_or_else(PoisonError::into_inner)
-}
+static SHARED: Shared<Expression> = Shared::new();
 
 /// An expression cannot be used. The text contains the fix.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -170,22 +159,7 @@ impl Expression {
     /// # Errors
     /// [`InvalidExpression`].
     pub fn shared(text: &str) -> Result<Arc<Self>, InvalidExpression> {
-        let find = |shared: &Shared| shared.by_text.get(text).and_then(Weak::upgrade);
-        if let Some(found) = find(&shared()) {
-            return Ok(found);
-        }
-        // Without the lock, so that other threads do not wait.
-        let new = Arc::new(Self::new(text)?);
-        let mut shared = shared();
-        if let Some(found) = find(&shared) {
-            return Ok(found);
-        }
-        if shared.by_text.len() >= shared.swept_at {
-            shared.by_text.retain(|_, of| of.strong_count() > 0);
-            shared.swept_at = 2 * shared.by_text.len() + 16;
-        }
-        shared.by_text.insert(text.into(), Arc::downgrade(&new));
-        Ok(new)
+        SHARED.find_or(text, Self::new)
     }
 
     /// The expression as the user wrote it.

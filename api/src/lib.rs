@@ -27,6 +27,7 @@ pub mod path;
 mod problem;
 pub mod rollout;
 pub mod target_port;
+pub mod template;
 mod tenancy;
 pub mod wake;
 

@@ -110,7 +110,10 @@ pub struct IngressNginx {
     /// Whether a trusted proxy of clientIP tells only the client IP, and not the scheme, the host and the port. Default: false.
     #[serde(rename = "trustOnlyIP")]
     pub trust_only_ip: Option<bool>,
-    /// Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then.
+    /// Whether the X-Request-ID of each client is kept, and not only that of a trusted proxy. Default: false.
+    #[serde(rename = "keepRequestID")]
+    pub keep_request_id: Option<bool>,
+    /// Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then. In the mode AllowInsecureFallback, an invalid certificate counts as none.
     #[schemars(extend("enum" = ["Names", "Leaf"]))]
     pub client_certificate: Option<String>,
 }

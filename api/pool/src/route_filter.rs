@@ -19,7 +19,7 @@ use crate::schema::{HEADER_NAME, HEADER_VALUE};
     doc = "A filter that rules and listeners in the same namespace name in an extensionRef."
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.successHeaders)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite, whileAsleep and successHeaders"))]
+#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite, whileAsleep and actions"))]
 pub struct RouteFilterSpec {
     /// The rule matches only requests with such a body. Only for rules of HTTPRoutes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -37,15 +37,100 @@ pub struct RouteFilterSpec {
     /// for rules.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub while_asleep: Option<WhileAsleep>,
-    /// Changes the headers of responses with the status 200, 201, 204, 206, 301 to 304, 307 or 308, as add_header of nginx does. Only for rules.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub success_headers: Option<SuccessHeaders>,
+    /// Redirects, responses and changes with conditions and variables, in order. The first response ends the list. Only for rules.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 128))]
+    pub actions: Vec<Action>,
 }
 
-/// Headers that errors must not get, such as Cache-Control.
+/// What happens to a request that meets all conditions. Its values can have variables, such as ${host}.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct SuccessHeaders {
+pub struct Action {
+    /// Whether it runs before the checks of the route's own policies. Then it cannot change the request.
+    pub before_policies: Option<bool>,
+    /// All must hold. The groups of their patterns are ${1}, ${2} and so on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub when: Vec<Condition>,
+    /// Changes the headers of the request.
+    pub request_headers: Option<HeaderChanges>,
+    /// Changes the headers of the response.
+    pub response_headers: Option<HeaderChanges>,
+    /// Changes the headers of a response with the status 200, 201, 204, 206, 301 to 304, 307 or 308, as add_header of nginx does.
+    pub success_headers: Option<HeaderChanges>,
+    /// Edits lines of the response, such as Location or Set-Cookie.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub replace_in_response: Vec<Replacement>,
+    /// Changes what the backend gets.
+    pub rewrite: Option<Rewrite>,
+    /// Answers with a redirect.
+    pub redirect: Option<Redirect>,
+    /// Answers with a response, which has no variables.
+    pub respond: Option<DirectResponse>,
+}
+
+/// Compares a text with a pattern.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Condition {
+    /// A text with variables, such as ${header.user-agent}.
+    #[schemars(length(max = 1024))]
+    pub value: String,
+    /// A regular expression that must match the whole text.
+    #[schemars(length(max = 4096))]
+    pub pattern: String,
+    /// Whether the pattern must not match.
+    pub negate: Option<bool>,
+}
+
+/// Replaces each line of a header that the pattern matches.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Replacement {
+    /// The header.
+    #[schemars(pattern(HEADER_NAME))]
+    pub name: String,
+    /// A regular expression that must match the whole line.
+    #[schemars(length(max = 1024))]
+    pub pattern: String,
+    /// The new line, with the groups of this pattern.
+    #[schemars(length(max = 1024), pattern(HEADER_VALUE))]
+    pub value: String,
+}
+
+/// A part that is not set stays.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Rewrite {
+    /// The header Host. It can have a port.
+    #[schemars(length(max = 1024), pattern("^[!-~]+$"))]
+    pub host: Option<String>,
+    /// The path. A result with dot segments gets 400.
+    #[schemars(length(max = 1024), pattern("^[!-~]+$"))]
+    pub path: Option<String>,
+    /// The query, without the question mark.
+    #[schemars(length(max = 1024), pattern("^[!-~]*$"))]
+    pub query: Option<String>,
+}
+
+/// A redirect.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Redirect {
+    /// Default: 302.
+    #[schemars(extend("enum" = [301, 302, 303, 307, 308]))]
+    pub status_code: Option<i32>,
+    /// The URL. Only ${search} or ${target} keep the query.
+    #[schemars(length(max = 4096), pattern("^[!-~]+$"))]
+    pub location: String,
+}
+
+/// As the filter ResponseHeaderModifier.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HeaderChanges {
     /// They replace the headers with their names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -54,6 +139,10 @@ pub struct SuccessHeaders {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub add: Vec<LongHeader>,
+    /// Names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(pattern(HEADER_NAME)))]
+    pub remove: Vec<String>,
 }
 
 /// A header with the limits of a ResponseHeaderModifier.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, SecretRef, TargetRef, TargetSelector};
+use crate::route_filter::LongHeader;
 use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
 
 /// Each field is merged separately, and as a whole. After an invalid edit, the last valid version applies. Without one, the targets refuse all requests.
@@ -43,7 +44,7 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) || has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) || has(self.authorization) || has(self.extAuth)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) || has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) || has(self.authorization) || has(self.extAuth) || has(self.removeHeaders)", "set or disable at least one field"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy that selects routes cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("has(self.targetRefs) || has(self.targetSelectors)", "set targetRefs or targetSelectors"))]
@@ -64,7 +65,9 @@ pub struct SecurityPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 16),
-        inner(pattern("^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth)$"))
+        inner(pattern(
+            "^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders)$"
+        ))
     )]
     pub disable: Vec<String>,
     /// All (default), or Any: a client must pass only one of clientIPs.allow, basicAuth, apiKey, jwt, oidc and extAuth of this policy.
@@ -89,6 +92,10 @@ pub struct SecurityPolicySpec {
     pub authorization: Option<Authorization>,
     /// A service that must allow each request.
     pub ext_auth: Option<ExtAuth>,
+    /// Headers that clients cannot send, because backends trust them. They are removed before all checks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 64), inner(pattern(HEADER_NAME)))]
+    pub remove_headers: Vec<String>,
 }
 
 /// Addresses and ranges. A ClientPolicy decides where the address of a client comes from.
@@ -131,6 +138,9 @@ pub struct Cors {
     /// Seconds for which a browser keeps the answer to a preflight request; default: 5.
     #[schemars(range(min = 1))]
     pub max_age: Option<i32>,
+    /// The labels for which a * in a host stands: Any (default), or One, as in ingress-nginx.
+    #[schemars(extend("enum" = ["Any", "One"]))]
+    pub wildcard_labels: Option<String>,
 }
 
 /// Protection against cross-site request forgery.
@@ -147,14 +157,26 @@ pub struct Csrf {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BasicAuth {
-    /// A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}.
-    pub secret_ref: SecretRef,
+    /// A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 14, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}.
+    pub secret_ref: PasswordsRef,
     /// Default: Restricted.
     #[schemars(pattern(r"^[ !#-\[\]-~]{1,128}$"))]
     pub realm: Option<String>,
     /// The header in which the backend gets the user.
     #[schemars(pattern(HEADER_NAME))]
     pub user_header: Option<String>,
+}
+
+/// A Secret with passwords.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PasswordsRef {
+    /// Name.
+    #[schemars(length(min = 1, max = 253))]
+    pub name: String,
+    /// Default: that of the policy. Another one needs a ReferenceGrant.
+    #[schemars(length(max = 63), pattern("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
+    pub namespace: Option<String>,
 }
 
 /// Authentication by a key.
@@ -433,6 +455,7 @@ pub struct Claim {
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = ("!(has(self.path) && has(self.pathPrefix))", "set either path or pathPrefix"))]
 #[x_kube(validation = ("!has(self.protocol) || self.protocol == 'HTTP' || !(has(self.path) || has(self.pathPrefix) || has(self.allowStatuses) || has(self.allowedResponseHeaders) || has(self.clientHeaders))", "path, pathPrefix, allowStatuses, allowedResponseHeaders and clientHeaders are only for the protocol HTTP"))]
+#[x_kube(validation = ("has(self.path) || !has(self.setHeaders)", "setHeaders needs path"))]
 #[x_kube(validation = ("!(has(self.path) && has(self.forwardBody))", "a call with path is a GET without a body; use pathPrefix"))]
 #[x_kube(validation = ("!(has(self.cache) && has(self.forwardBody))", "a decision about a body cannot be cached; remove cache or forwardBody"))]
 pub struct ExtAuth {
@@ -441,8 +464,8 @@ pub struct ExtAuth {
     /// HTTP (default), or GRPC for the protocol ext_authz of Envoy.
     #[schemars(extend("enum" = ["HTTP", "GRPC"]))]
     pub protocol: Option<String>,
-    /// The path and query of each call, as with auth-url of ingress-nginx. The call is a GET with the original request in headers.
-    #[schemars(length(max = 1024), pattern("^/[!$-;=?-Z_a-z~]*$"))]
+    /// The path and query of each call, as with auth-url of ingress-nginx. The call is a GET with the original request in headers. The query can have the variables of a RouteFilter's actions.
+    #[schemars(length(max = 1024), pattern("^/[!$-;=?-Z_a-{}~]*$"))]
     pub path: Option<String>,
     /// The header Host of each call, for an authorizer behind a proxy. Default for HTTP: the host of the request.
     #[schemars(
@@ -460,6 +483,10 @@ pub struct ExtAuth {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(pattern(HEADER_NAME)))]
     pub allowed_headers: Vec<String>,
+    /// Further headers of each call with path. The values can have the variables of a RouteFilter's actions; an empty result removes the header.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub set_headers: Vec<LongHeader>,
     /// Headers of the authorizer that the backend gets. Clients cannot send them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(pattern(HEADER_NAME)))]
@@ -470,10 +497,16 @@ pub struct ExtAuth {
     pub client_headers: Vec<String>,
     /// Sends the body to the authorizer.
     pub forward_body: Option<ForwardBody>,
-    /// Where a browser is sent after status 401. {url} stands for the URL of its request.
+    /// Where a browser is sent after status 401. {url} stands for the escaped URL of its request. It can also have the variables of a RouteFilter's actions.
     #[serde(rename = "signInURL")]
     #[schemars(length(max = 1024), pattern("^(https?://|/)[!-~]*$"))]
     pub sign_in_url: Option<String>,
+    /// The clients that are sent to signInURL: Browsers (default) that load a page, or All, as in ingress-nginx.
+    #[schemars(extend("enum" = ["Browsers", "All"]))]
+    pub sign_in_for: Option<String>,
+    /// The status for requests that are refused because the authorizer fails. Default: 503.
+    #[schemars(range(min = 400, max = 599))]
+    pub failure_status: Option<i32>,
     /// Default: 10s, at most 1m.
     #[schemars(pattern(DURATION))]
     pub timeout: Option<String>,

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, TargetRef, TargetSelector};
-use crate::route_filter::LongHeader;
-use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, HEADER_VALUE};
+use crate::route_filter::{HeaderChanges, LongHeader};
+use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_VALUE};
 
 /// Each field is merged separately, and as a whole.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
@@ -44,7 +44,7 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, HEADER_VALUE};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages) || has(self.responseHeaders)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.timeouts) || has(self.retry) || has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) || has(self.errorPages) || has(self.responseHeaders) || has(self.defaultResponseHeaders)", "set or disable at least one field"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy that selects routes cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("has(self.targetRefs) || has(self.targetSelectors)", "set targetRefs or targetSelectors"))]
@@ -66,7 +66,7 @@ pub struct TrafficPolicySpec {
     #[schemars(
         length(min = 1, max = 16),
         inner(pattern(
-            "^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders)$"
+            "^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders|defaultResponseHeaders)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -89,25 +89,11 @@ pub struct TrafficPolicySpec {
     #[schemars(length(min = 1, max = 16))]
     pub error_pages: Vec<ErrorPage>,
     /// Changes the headers of all responses of the targets, also of errors, after the filters of the rule.
-    pub response_headers: Option<ResponseHeaders>,
-}
-
-/// As the filter ResponseHeaderModifier.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct ResponseHeaders {
-    /// They replace the headers with their names.
+    pub response_headers: Option<HeaderChanges>,
+    /// Headers for the responses that lack them, also for errors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16))]
-    pub set: Vec<LongHeader>,
-    /// They follow the headers with their names.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16))]
-    pub add: Vec<LongHeader>,
-    /// Names.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16), inner(pattern(HEADER_NAME)))]
-    pub remove: Vec<String>,
+    #[schemars(length(min = 1, max = 16))]
+    pub default_response_headers: Vec<LongHeader>,
 }
 
 /// Durations of the Gateway API; 0s for no limit.
@@ -244,7 +230,7 @@ pub struct Compression {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorPage {
-    /// The response keeps its status, unless a backend supplies the page.
+    /// The response keeps its status, unless statusCode is set or a backend supplies the page.
     #[schemars(length(min = 1, max = 32), inner(range(min = 400, max = 599)))]
     pub statuses: Vec<i32>,
     /// Gateway (default): only for responses of the Gateway itself. Any: also for those of backends.
@@ -253,6 +239,9 @@ pub struct ErrorPage {
     /// Default: text/html; charset=utf-8.
     #[schemars(length(max = 256), pattern(HEADER_VALUE))]
     pub content_type: Option<String>,
+    /// The new status.
+    #[schemars(range(min = 400, max = 599))]
+    pub status_code: Option<i32>,
     /// The page.
     pub body: PageBody,
 }

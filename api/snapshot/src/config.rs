@@ -2,6 +2,7 @@
 //! policy is one entry that names its target, so that one edited field is one small delta. The shard does all merging
 //! (hosts, paths, precedence, policies).
 
+mod action;
 mod address;
 mod client;
 mod cors;
@@ -31,6 +32,7 @@ use api::{
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+pub use self::action::{Action, ActionAnswer, ActionCondition, HeaderReplacement};
 pub use self::address::{AddressRange, ClientAddresses};
 pub use self::client::{
     AddedHeaders, CertificateDetail, ClientField, ClientIp, ClientLimits, ClientSetting,

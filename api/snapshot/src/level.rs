@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `successHeaders` in rules; revoked certificates; the options of `oidc`, `jwt`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `actions` in rules; revoked certificates; the options of `oidc`, `jwt`, `cors`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -54,8 +54,10 @@ impl Level {
     pub const POLICY_OPTIONS: Self = Self(4);
     /// The first level with revoked certificates.
     pub const REVOCATION: Self = Self(4);
-    /// The first level with the request headers of ingress-nginx, and with `successHeaders`.
+    /// The first level with the request headers of ingress-nginx.
     pub const NGINX_HEADERS: Self = Self(4);
+    /// The first level with `actions`.
+    pub const ACTIONS: Self = Self(4);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(4);
 

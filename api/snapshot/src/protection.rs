@@ -12,8 +12,9 @@ use minicbor::Encode;
 use self::addresses::newly_admitted;
 use crate::GatewayEntry;
 use crate::config::{
-    AddressRange, BackendTarget, BackendTls, ClientAddresses, ClientValidation, Concurrency, Cors,
-    ExternalAuth, Filter, ListenerSpec, PolicyField, RateLimit,
+    ActionAnswer, ActionCondition, AddressRange, BackendTarget, BackendTls, ClientAddresses,
+    ClientValidation, Concurrency, Cors, ExternalAuth, Filter, ListenerSpec, PolicyField,
+    RateLimit,
 };
 
 /// A setting that refuses some requests, or keeps them secret.
@@ -49,6 +50,9 @@ pub enum Restriction {
     ClientCertificate(#[n(0)] ClientValidation),
     #[n(11)]
     BackendTls(#[n(0)] BackendKey, #[n(1)] BackendTls),
+    /// The conditions of each action that answers with an error.
+    #[n(12)]
+    Actions(#[n(0)] Vec<Vec<ActionCondition>>),
 }
 
 /// What becomes of a restriction, from the best result to the worst.
@@ -78,9 +82,15 @@ impl Filter {
             Self::ExternalAuth(authorizer) => Some(Restriction::Authorizer((**authorizer).clone())),
             Self::Cors(cors) => Some(Restriction::Cors(cors.clone())),
             Self::BodyLimit(bytes) => Some(Restriction::BodyLimit(*bytes)),
+            Self::Actions(actions) => {
+                let refusing = actions.iter().filter(|action| {
+                    matches!(&action.answer, Some(ActionAnswer::Direct(response)) if response.status >= 400)
+                });
+                let conditions = Vec::from_iter(refusing.map(|action| action.conditions.clone()));
+                (!conditions.is_empty()).then_some(Restriction::Actions(conditions))
+            }
             Self::RequestHeaders(_)
             | Self::ResponseHeaders(_)
-            | Self::SuccessHeaders(_)
             | Self::Rewrite(_)
             | Self::PathRewrite { .. }
             | Self::Mirror(_)
@@ -102,6 +112,7 @@ impl PolicyField {
             | Self::Jwt(_)
             | Self::Oidc(_)
             | Self::Authorization(_)
+            | Self::RemovedHeaders(_)
             | Self::ExtAuth(_)
             | Self::BodyLimit(_)
             | Self::RateLimits(_)
@@ -112,6 +123,7 @@ impl PolicyField {
             | Self::Retry(_)
             | Self::Compression(_)
             | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
             | Self::ErrorPages(_) => false,
         }
     }
@@ -130,6 +142,7 @@ impl PolicyField {
             | Self::Jwt(_)
             | Self::Oidc(_)
             | Self::Authorization(_)
+            | Self::RemovedHeaders(_)
             | Self::ExtAuth(_) => vec![Restriction::Check(self.clone())],
             Self::Cors(cors) => vec![Restriction::Cors(cors.clone())],
             Self::BodyLimit(bytes) => vec![Restriction::BodyLimit(*bytes)],
@@ -142,6 +155,7 @@ impl PolicyField {
             | Self::Retry(_)
             | Self::Compression(_)
             | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
             | Self::ErrorPages(_) => Vec::new(),
         }
     }
@@ -219,6 +233,7 @@ impl Restriction {
             Self::Addresses(_) => "clientIPs",
             Self::Check(field) => field.name(),
             Self::Authorizer(_) => "the filter ExternalAuth",
+            Self::Actions(_) => "the actions that refuse requests",
             Self::Cors(_) => "CORS",
             Self::BodyLimit(_) => "the limit of the body",
             Self::RateLimit(_) => "rateLimits",
@@ -237,6 +252,7 @@ impl Restriction {
             | Self::Addresses(_)
             | Self::Check(_)
             | Self::Authorizer(_)
+            | Self::Actions(_)
             | Self::ClientCertificate(_) => true,
             Self::Cors(_)
             | Self::BodyLimit(_)
@@ -256,6 +272,7 @@ impl Restriction {
             (_, Self::Refusal) => Fate::Kept,
             (Self::Addresses(old), Self::Addresses(new)) => fate_of_addresses(old, &[new]).0,
             (Self::Check(old), Self::Check(new)) => fate_of_check(old, new),
+            (Self::Actions(old), Self::Actions(new)) => kept_if(is_subset(old, new), Fate::Changed),
             (Self::BodyLimit(old), Self::BodyLimit(new)) => kept_if(new <= old, Fate::Weakened),
             (Self::RateLimit(old), Self::RateLimit(new)) if old.by == new.by => {
                 let rate = |limit: &RateLimit, other: &RateLimit| {
@@ -307,7 +324,13 @@ fn fate_of_check(old: &PolicyField, new: &PolicyField) -> Fate {
         (PolicyField::Csrf(old), PolicyField::Csrf(new)) if !is_subset(new, old) => {
             return Fate::Weakened;
         }
-        (PolicyField::Csrf(_), PolicyField::Csrf(_)) => true,
+        (PolicyField::RemovedHeaders(old), PolicyField::RemovedHeaders(new))
+            if !is_subset(old, new) =>
+        {
+            return Fate::Weakened;
+        }
+        (PolicyField::Csrf(_), PolicyField::Csrf(_))
+        | (PolicyField::RemovedHeaders(_), PolicyField::RemovedHeaders(_)) => true,
         (PolicyField::Jwt(old), PolicyField::Jwt(new)) => is_subset(&new.providers, &old.providers),
         (PolicyField::BasicAuth(old), PolicyField::BasicAuth(new)) => old.users == new.users,
         (PolicyField::ApiKey(old), PolicyField::ApiKey(new)) => old.keys == new.keys,

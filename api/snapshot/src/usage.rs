@@ -79,6 +79,27 @@ pub struct ShardUsage {
     #[cbor(n(16), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
     pub meters: Vec<(TenantId, crate::metering::MeterReading)>,
+    /// For each namespace, the last call to an issuer that has failed within [`ISSUER_FAILURE_SECS`].
+    #[cbor(n(17), default, skip_if = "Vec::is_empty")]
+    #[serde(skip)]
+    pub issuer_failures: Vec<IssuerFailure>,
+}
+
+/// Time for which a shard reports an [`IssuerFailure`].
+pub const ISSUER_FAILURE_SECS: u64 = 120;
+
+/// Why an issuer has not supplied a document, or has refused a login.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct IssuerFailure {
+    /// Of the policy.
+    #[n(0)]
+    pub namespace: String,
+    /// The issuer or its document.
+    #[n(1)]
+    pub url: String,
+    /// Without secrets.
+    #[n(2)]
+    pub reason: String,
 }
 
 /// Port numbers as a bitmap of at most 8 KiB.

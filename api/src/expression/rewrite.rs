@@ -1,9 +1,9 @@
 //! Changes paths by a regular expression. This needs groups, which the table of an `Expression` does not have.
 
 use regex_automata::Input;
-use regex_automata::nfa::thompson::{self, pikevm::PikeVM};
-use regex_automata::util::syntax;
+use regex_automata::nfa::thompson::pikevm::PikeVM;
 
+use super::groups::engine;
 use crate::path::{has_hidden_dots, normalise, normalise_request};
 
 /// Including the whole match, `\0`.
@@ -33,23 +33,13 @@ pub enum RewriteError {
 }
 
 impl PathRewrite {
-    /// Memory of a compiled pattern, bytes. It is enough for about 400 states.
-    pub const BYTES_MAX: usize = 16 << 10;
-
     /// Compiles a pattern that is valid for `Expression`.
     ///
     /// # Errors
     /// The field with the mistake, and the fix.
     pub fn new(pattern: &str, substitution: &str) -> Result<Self, &'static str> {
-        let engine = PikeVM::builder()
-            .syntax(syntax::Config::new().unicode(false).utf8(false))
-            .thompson(
-                thompson::Config::new()
-                    .utf8(false)
-                    .nfa_size_limit(Some(Self::BYTES_MAX)),
-            )
-            .build(pattern)
-            .map_err(|_| "pattern is too complex; repeat parts of it less often")?;
+        let engine =
+            engine(pattern).ok_or("pattern is too complex; repeat parts of it less often")?;
         let groups = engine.create_captures().group_info().all_group_len();
         if groups > GROUPS_MAX {
             return Err("pattern has more than 9 groups; write the unused ones as (?:...)");
@@ -111,6 +101,14 @@ impl PathRewrite {
         if !new.starts_with('/') {
             new.insert(0, '/');
         }
+        Self::checked(new)
+    }
+
+    /// The result of any rewrite, if backends can get it.
+    ///
+    /// # Errors
+    /// [`RewriteError`].
+    pub fn checked(new: String) -> Result<String, RewriteError> {
         let is_normal = normalise_request(&new).is_some_and(|normal| {
             normal.text == new && !(normal.is_ambiguous && has_hidden_dots(&new))
         });

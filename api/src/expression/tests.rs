@@ -331,5 +331,5 @@ fn equal_expressions_share_their_memory() {
     for at in 0..100 {
         drop(Expression::shared(&format!("/shared/{at}")).unwrap());
     }
-    assert!(SHARED.lock().unwrap().by_text.len() < 50);
+    assert!(SHARED.len() < 50);
 }

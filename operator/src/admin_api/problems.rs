@@ -7,6 +7,7 @@ use api::ObjectKey;
 use api::condition::types;
 use api_admin::installation::Problem;
 use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, Scope};
+use api_snapshot::usage::{ISSUER_FAILURE_SECS, IssuerFailure};
 use operator_pipeline::Overview;
 use operator_pipeline::handover;
 use operator_status::Statuses;
@@ -47,6 +48,7 @@ impl AdminApi {
         );
         problems.extend(
             limit_notes(&overview, &Scope::All)
+                .chain(self.issuer_notes(&Scope::All))
                 .chain(replaced)
                 .map(|message| Problem {
                     message,
@@ -116,9 +118,11 @@ impl AdminApi {
         );
         let omitted = defects.count();
         all.extend(
-            orphans
-                .into_iter()
-                .chain(limit_notes(&overview, &scope).map(|note| of(None, &note, false))),
+            orphans.into_iter().chain(
+                limit_notes(&overview, &scope)
+                    .chain(self.issuer_notes(&scope))
+                    .map(|note| of(None, &note, false)),
+            ),
         );
         drop((overview, statuses));
         all.retain(|of| {
@@ -133,6 +137,19 @@ impl AdminApi {
             )
         }));
         query.page(all)
+    }
+
+    /// One line for each namespace in which a call to an issuer has failed recently.
+    fn issuer_notes(&self, scope: &Scope) -> Vec<String> {
+        let shards = self.distributor.shards();
+        let connected = shards.iter().filter(|shard| shard.connected);
+        let failures = connected.flat_map(|shard| &shard.load.usage.issuer_failures);
+        let visible = failures.filter(|failure| scope.contains(&failure.namespace));
+        let by_namespace = BTreeMap::from_iter(visible.map(|one| (&one.namespace, one)));
+        let notes = by_namespace.into_iter().map(|(namespace, IssuerFailure { url, reason, .. })| {
+            format!("namespace {namespace}: a call to the issuer {url} has failed in the last {ISSUER_FAILURE_SECS} s: {reason}")
+        });
+        notes.take(DEFECTS_MAX).collect()
     }
 
     fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {

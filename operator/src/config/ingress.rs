@@ -57,6 +57,10 @@ pub(crate) struct IngressFlags {
     #[arg(long, env = "SHARDWAY_INGRESS_CLIENT_AUTHORITIES", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Secret, text))]
     ingress_client_authorities: Vec<ObjectKey>,
 
+    /// Secrets that the Ingresses of all namespaces can use in auth-secret, NAMESPACE/NAME, comma-separated
+    #[arg(long, env = "SHARDWAY_INGRESS_PASSWORD_SECRETS", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Secret, text))]
+    ingress_password_secrets: Vec<ObjectKey>,
+
     /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
     #[arg(
         long,
@@ -64,6 +68,10 @@ pub(crate) struct IngressFlags {
         default_value_t = false
     )]
     ingress_ignore_passthrough: bool,
+
+    /// Answer exactly as ingress-nginx also where the defaults of Shardway differ, for example with 503 instead of 429
+    #[arg(long, env = "SHARDWAY_INGRESS_EXACT", default_value_t = false)]
+    ingress_exact: bool,
 }
 
 impl IngressFlags {
@@ -83,7 +91,9 @@ impl IngressFlags {
             default_certificate: self.ingress_default_certificate.clone(),
             authorizers: self.ingress_authorizers.clone(),
             client_authorities: self.ingress_client_authorities.clone(),
+            password_secrets: self.ingress_password_secrets.clone(),
             ignores_passthrough: self.ingress_ignore_passthrough,
+            is_exact: self.ingress_exact,
             is_local: !self.is_enabled(),
         })
     }

@@ -14,17 +14,16 @@ use crate::peer_certificate::{PeerChain, Role, explained};
 /// Requires a certificate that one of the authorities has issued, or that is one of them.
 #[derive(Debug)]
 pub(crate) struct TrustedClient {
+    /// Whether the handshake only proves that the client has the key of its certificate, if it sends one. See [`TrustedClient::validate`].
+    pub(crate) is_optional: bool,
     pub(crate) by_issuer: Arc<dyn ClientCertVerifier>,
     pub(crate) authorities: Vec<Arc<Authorities>>,
     pub(crate) algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl ClientCertVerifier for TrustedClient {
-    fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.by_issuer.root_hint_subjects()
-    }
-
-    fn verify_client_cert(
+impl TrustedClient {
+    /// Checks the chain of a certificate.
+    pub(crate) fn validate(
         &self,
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
@@ -47,6 +46,28 @@ impl ClientCertVerifier for TrustedClient {
                 Err(explained(error, certificate))
             }
             Err(error) => Err(error),
+        }
+    }
+}
+
+impl ClientCertVerifier for TrustedClient {
+    fn client_auth_mandatory(&self) -> bool {
+        !self.is_optional
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        self.by_issuer.root_hint_subjects()
+    }
+
+    fn verify_client_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        match self.is_optional {
+            true => Ok(ClientCertVerified::assertion()),
+            false => self.validate(certificate, intermediates, now),
         }
     }
 

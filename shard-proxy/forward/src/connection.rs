@@ -201,18 +201,18 @@ fn keep_certificates(client: &Client, server_name: &str, chain: Option<&[Certifi
     let (Some(chain), Some(Some(validation))) = (chain, client.terminated_tls.get()) else {
         return;
     };
+    if !validation.is_valid(chain) {
+        return;
+    }
     if let Some(name) = chain
         .first()
-        .filter(|_| validation.is_required())
         .and_then(|leaf| api_certificate::principal(leaf))
     {
         let _ = client.state.principal.set(name.into());
     }
     let table = client.socket.gateway.table.load();
     let listener = table.listener_extensions(client.socket.listener_port, server_name);
-    let policy = listener
-        .filter(|_| validation.is_required())
-        .map(|listener| &listener.client_policy);
+    let policy = listener.map(|listener| &listener.client_policy);
     if let Some(forwarded) = policy.and_then(|policy| ForwardedChain::new(policy, chain)) {
         let _ = client.state.certificates.set(forwarded);
     }

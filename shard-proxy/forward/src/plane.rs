@@ -93,9 +93,11 @@ impl DataPlane {
         let credentials = Credentials::new(rustls::crypto::aws_lc_rs::default_provider());
         let backends = Arc::new(Backends::new(&config, Arc::clone(&credentials)));
         let policies = PolicyState::new(&config, Arc::clone(&backends), Arc::clone(&gateways));
-        let peer_address = policies
-            .limits
-            .start_exchange(config.shard, config.peer_address)?;
+        let peer_address = policies.limits.start_exchange(
+            config.shard,
+            config.peer_address,
+            Arc::clone(&policies.refreshes),
+        )?;
         let metrics = Arc::new(PlaneMetrics {
             workers: stats,
             gateways: Arc::clone(&gateways),

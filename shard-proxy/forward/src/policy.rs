@@ -7,8 +7,10 @@
 //! | documents of issuers | `issuer.rs`, with parts for namespaces | the least recently used one is dropped |
 //! | verified credentials, decisions of authorizers | `verified.rs`, for each worker | each request is verified again |
 //! | refreshes of access tokens | `refreshes.rs`, with parts for namespaces | 503 once the token has expired |
+//! | callers of refreshes | `refreshes.rs`, for each Gateway | each shard calls the issuer |
 
 mod issuer;
+mod issuer_failures;
 mod key_set;
 mod limits;
 mod passwords;
@@ -29,6 +31,7 @@ use parking_lot::Mutex;
 pub(crate) use self::issuer::{
     Content, DOCUMENT_BYTES_MAX, Discovery, Document, DocumentKey, Issuers,
 };
+use self::issuer_failures::IssuerFailures;
 pub(crate) use self::key_set::{Expected, KeySet, TokenError, unverified_claims};
 pub(crate) use self::limits::Limits;
 pub(crate) use self::passwords::Passwords;
@@ -46,9 +49,11 @@ pub(crate) type Gateways = Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>;
 pub(crate) struct PolicyState {
     data: ArcSwap<imbl::HashMap<PolicyDataKey, Arc<Data>>>,
     pub(crate) limits: Arc<Limits>,
-    pub(crate) passwords: Arc<Passwords>,
+    passwords: Arc<Passwords>,
+    slow_passwords: Arc<Passwords>,
     pub(crate) issuers: Issuers,
-    pub(crate) refreshes: Refreshes,
+    pub(crate) issuer_failures: IssuerFailures,
+    pub(crate) refreshes: Arc<Refreshes>,
     pub(crate) events: Arc<Events>,
     pub(crate) backends: Arc<Backends>,
 }
@@ -70,9 +75,11 @@ impl PolicyState {
         Arc::new(Self {
             data: ArcSwap::default(),
             limits: Limits::new(gateways, Arc::clone(&events)),
-            passwords: Passwords::new(config, Arc::clone(&events)),
+            passwords: Passwords::new(config, 4.0, Arc::clone(&events)),
+            slow_passwords: Passwords::new(config, 8.0, Arc::clone(&events)),
             issuers: Issuers::new(),
-            refreshes: Refreshes::new(),
+            issuer_failures: IssuerFailures::default(),
+            refreshes: Refreshes::new(Arc::clone(&events)),
             events,
             backends,
         })
@@ -87,6 +94,18 @@ impl PolicyState {
             Arc::new(Backends::new(config, credentials)),
             Gateways::default(),
         )
+    }
+
+    /// The queue for a hash. bcrypt above cost 12 must not delay the users of the usual hashes.
+    pub(crate) fn passwords(&self, hash: &str) -> &Arc<Passwords> {
+        let cost = hash
+            .strip_prefix("$2")
+            .and_then(|rest| rest.split('$').nth(1)?.parse::<u32>().ok());
+        if cost > Some(12) {
+            &self.slow_passwords
+        } else {
+            &self.passwords
+        }
     }
 
     /// `None` if it is missing or unusable.

@@ -32,6 +32,7 @@ events! {
     IssuerFailed = "issuer_failed",
     IssuerFetched = "issuer_fetched",
     PasswordChecked = "password_checked",
+    RefreshUnshared = "refresh_unshared",
     RefreshesFull = "refreshes_full",
     TokenRefreshed = "token_refreshed",
 }

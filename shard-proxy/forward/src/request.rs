@@ -123,7 +123,7 @@ fn with_response_filters(
     mut response: Response<ResponseBody>,
     rule: &Rule<BackendHandle>,
 ) -> Response<ResponseBody> {
-    apply_response_filters(response.status(), response.headers_mut(), rule.filters());
+    apply_response_filters(response.headers_mut(), rule.filters());
     response
 }
 

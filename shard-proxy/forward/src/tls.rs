@@ -17,6 +17,7 @@ use rustls::server::{
 };
 use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
+use rustls_pki_types::{CertificateDer, UnixTime};
 
 use crate::client_verifier::{AnyClient, TrustedClient};
 use crate::credentials::{Authorities, Credentials, are_same};
@@ -54,6 +55,8 @@ struct Configs {
 pub(crate) struct ClientAuth {
     validation: ClientValidation,
     authorities: Vec<Arc<Authorities>>,
+    /// Set if certificates are optional, and a ClientPolicy tells backends about a valid one.
+    optional: Option<Arc<TrustedClient>>,
 }
 
 /// How a connection continues after its ClientHello.
@@ -93,10 +96,16 @@ impl TlsPort {
         let table = gateway.table.load();
         let listener = table.listener_for(*port, server_name);
         let listener = listener.filter(|listener| !listener.spec.is_closed)?;
+        let reads_certificate = || {
+            let nginx = table
+                .listener_extensions(*port, server_name)
+                .and_then(|of| of.client_policy.nginx);
+            nginx.is_some_and(|nginx| nginx.certificate.is_some())
+        };
         let configs = || {
             let configs = match &listener.spec.client_validation {
                 None => self.without_client_auth.clone(),
-                Some(validation) => self.with_client_auth(validation)?,
+                Some(validation) => self.with_client_auth(validation, reads_certificate())?,
             };
             let Some(extensions) = table.listener_extensions(*port, server_name) else {
                 return Some(configs);
@@ -114,7 +123,7 @@ impl TlsPort {
                 .spec
                 .client_validation
                 .as_ref()
-                .is_none_or(|validation| !validation.required)
+                .is_none_or(|validation| !validation.required && !reads_certificate())
             {
                 Arc::make_mut(&mut config).ticketer =
                     SharedTickets::new(&self.certificates, listener, &self.tls12_tickets);
@@ -157,31 +166,43 @@ impl TlsPort {
         client_auth: Option<&ClientAuth>,
     ) -> bool {
         let credentials = &self.certificates.credentials;
-        !validation.required
+        !validation.required && client_auth.is_none_or(|of| of.optional.is_none())
             || client_auth.is_some_and(|of| {
                 of.is_for(validation, &credentials.authorities(&validation.trust))
             })
     }
 
     /// Settings for a validation of clients. `None` if no certificate can be valid: then the listener refuses all clients.
-    fn with_client_auth(&self, validation: &ClientValidation) -> Option<Configs> {
+    fn with_client_auth(
+        &self,
+        validation: &ClientValidation,
+        reads_certificate: bool,
+    ) -> Option<Configs> {
+        let is_optional = !validation.required && reads_certificate;
         let credentials = &self.certificates.credentials;
         let authorities = credentials.authorities(&validation.trust);
         let mut last = self.with_client_auth.lock();
         let is_same = |last: &&Configs| {
             let client_auth = last.client_auth.as_ref();
-            client_auth.is_some_and(|of| of.is_for(validation, &authorities))
+            client_auth.is_some_and(|of| {
+                of.is_for(validation, &authorities) && of.optional.is_some() == is_optional
+            })
         };
         if let Some(last) = last.as_ref().filter(is_same) {
             return Some(last.clone());
         }
-        let clients: Arc<dyn ClientCertVerifier> = match validation.required {
-            true => client_verifier(credentials, &authorities)?,
-            false => Arc::new(AnyClient::new(&credentials.provider)),
+        let trusted = match validation.required || is_optional {
+            true => Some(client_verifier(credentials, &authorities, is_optional)?),
+            false => None,
+        };
+        let clients: Arc<dyn ClientCertVerifier> = match trusted.clone() {
+            Some(trusted) => trusted,
+            None => Arc::new(AnyClient::new(&credentials.provider)),
         };
         let client_auth = Arc::new(ClientAuth {
             validation: validation.clone(),
             authorities,
+            optional: trusted.filter(|_| is_optional),
         });
         let client_auth = Some(client_auth);
         let configs = Configs::new(&self.certificates, clients, client_auth).ok()?;
@@ -194,7 +215,8 @@ impl TlsPort {
 fn client_verifier(
     credentials: &Credentials,
     authorities: &[Arc<Authorities>],
-) -> Option<Arc<dyn ClientCertVerifier>> {
+    is_optional: bool,
+) -> Option<Arc<TrustedClient>> {
     let roots = credentials.root_store(authorities);
     let hints_bytes: usize = roots.subjects().iter().map(|of| of.as_ref().len()).sum();
     let provider = Arc::clone(&credentials.provider);
@@ -203,6 +225,7 @@ fn client_verifier(
         builder = builder.clear_root_hint_subjects();
     }
     Some(Arc::new(TrustedClient {
+        is_optional,
         by_issuer: builder.build().ok()?,
         authorities: authorities.to_vec(),
         algorithms: credentials.provider.signature_verification_algorithms,
@@ -210,9 +233,14 @@ fn client_verifier(
 }
 
 impl ClientAuth {
-    /// Whether the handshake has verified the certificate.
-    pub(crate) fn is_required(&self) -> bool {
-        self.validation.required
+    /// Whether the chain of a finished handshake is valid.
+    pub(crate) fn is_valid(&self, chain: &[CertificateDer<'_>]) -> bool {
+        match (&self.optional, chain) {
+            (Some(verifier), [leaf, others @ ..]) => {
+                verifier.validate(leaf, others, UnixTime::now()).is_ok()
+            }
+            _ => self.validation.required,
+        }
     }
 
     fn is_for(&self, validation: &ClientValidation, authorities: &[Arc<Authorities>]) -> bool {

@@ -20,6 +20,7 @@ fn cors() -> Cors {
         allow_headers: list(&["x-header-1", "x-header-2"]),
         expose_headers: list(&["x-header-3", "x-header-4"]),
         max_age_secs: 3600,
+        matches_one_label: None,
     }
 }
 
@@ -32,6 +33,7 @@ fn all() -> Cors {
         allow_headers: any.clone(),
         expose_headers: any,
         max_age_secs: 5,
+        matches_one_label: None,
     }
 }
 

@@ -71,19 +71,26 @@ impl ClientPolicy {
                 .take(HOPS_MAX)
                 .map(parse_address)
         };
+        let first_untrusted = |name, trusted: &[AddressRange]| {
+            let mut client = None;
+            for address in from_right(name) {
+                client = address;
+                if !is_in(trusted, address?) {
+                    break;
+                }
+            }
+            client
+        };
         match &self.client_ip {
             ClientIp::TrustedHops(hops) => {
                 from_right("x-forwarded-for").nth(usize::from(*hops).checked_sub(1)?)?
             }
             ClientIp::TrustedProxies(trusted) if is_in(trusted, peer) => {
-                let mut client = None;
-                for address in from_right("x-forwarded-for") {
-                    client = address;
-                    if !is_in(trusted, address?) {
-                        break;
-                    }
-                }
-                client
+                first_untrusted("x-forwarded-for", trusted)
+            }
+            // As `real_ip_recursive` of nginx.
+            ClientIp::Header(name, trusted) if is_in(trusted, peer) && self.nginx.is_some() => {
+                first_untrusted(name, trusted)
             }
             ClientIp::Header(name, trusted) if is_in(trusted, peer) => from_right(name).next()?,
             _ => None,

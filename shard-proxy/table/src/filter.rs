@@ -16,8 +16,6 @@ pub enum CompiledFilter {
     RequestHeaders(HeaderOps),
     /// Changes the response's headers.
     ResponseHeaders(HeaderOps),
-    /// Changes the headers of a response that is not an error.
-    SuccessHeaders(HeaderOps),
     /// Answers with a redirect.
     Redirect(Redirect),
     /// Changes host or path.
@@ -52,9 +50,6 @@ pub(crate) fn compile_filter(filter: Filter) -> Result<CompiledFilter, InvalidVa
         }
         Filter::ResponseHeaders(changes) => {
             CompiledFilter::ResponseHeaders(compile_headers(changes)?)
-        }
-        Filter::SuccessHeaders(changes) => {
-            CompiledFilter::SuccessHeaders(compile_headers(changes)?)
         }
         Filter::Redirect(redirect) => CompiledFilter::Redirect(redirect),
         Filter::Rewrite(rewrite) => CompiledFilter::Rewrite(rewrite),

@@ -109,7 +109,12 @@ impl<B> Routed<'_, B> {
     fn has_checks(&self, found: &Match<'_, B>) -> bool {
         let policies = self.table.policies(&found.listener.key, Some(found.rule));
         let mut inherited = policies.into_iter().flat_map(|policies| &policies.steps);
-        found.rule.steps.iter().any(Step::is_check) || inherited.any(Step::depends_on_path)
+        found
+            .rule
+            .steps
+            .iter()
+            .any(|step| step.is_check() || step.depends_on_path())
+            || inherited.any(Step::depends_on_path)
     }
 
     fn bypasses_rule(&self, reading: &str) -> bool {

@@ -1,6 +1,6 @@
 //! The policies of one Gateway, by target.
 //!
-//! A listener has the merged policies of itself and of everything above it. Only a rule with a policy or a filter CORS of its own has
+//! A listener has the merged policies of itself and of everything above it. Only a rule with a policy or an early filter of its own has
 //! other ones. So a policy on a Gateway with 5,000 routes changes no rule.
 
 mod conflicts;
@@ -17,10 +17,11 @@ use api_snapshot::config::{Attachment, PolicySpec, PolicyTarget};
 pub use self::conflicts::Conflict;
 use self::field::Effect;
 pub use self::field::Field;
+pub(crate) use self::merge::EarlyFilters;
 pub use self::merge::Policies;
 use crate::invalid::InvalidValue;
 use crate::small_map::SmallMap;
-use crate::step::{Cors, Logins, MakeBackend};
+use crate::step::{Logins, MakeBackend};
 
 type Map<K, V> =
     imbl::GenericHashMap<K, V, foldhash::fast::FixedState, imbl::shared_ptr::DefaultSharedPtr>;
@@ -111,7 +112,7 @@ pub(crate) struct RulePlace<'a> {
     pub(crate) index: u16,
     pub(crate) name: Option<&'a str>,
     pub(crate) attachments: &'a [Attachment],
-    pub(crate) cors: Option<&'a Arc<Cors>>,
+    pub(crate) filters: EarlyFilters<'a>,
 }
 
 /// What a delta has changed, so that policies must be merged again.
@@ -230,7 +231,7 @@ impl<B: Clone> PolicyTable<B> {
             if entries.is_empty() || listeners.get(listener).is_none() {
                 self.of_listeners.remove(listener);
             } else {
-                let merged = Arc::new(Policies::merge(&entries, None));
+                let merged = Arc::new(Policies::merge(&entries, EarlyFilters::default()));
                 self.of_listeners.insert(listener.clone(), merged);
             }
         }
@@ -245,7 +246,7 @@ impl<B: Clone> PolicyTable<B> {
 
     /// Merges the policies of a rule for each of its listeners, if it has any of its own.
     pub(crate) fn merge(&self, rule: RulePlace<'_>) -> RulePolicies<B> {
-        if self.is_empty() && rule.cors.is_none() {
+        if self.is_empty() && rule.filters.is_empty() {
             return RulePolicies::default();
         }
         let own = self
@@ -256,7 +257,7 @@ impl<B: Clone> PolicyTable<B> {
                 _ => true,
             });
         let own = Vec::from_iter(own);
-        if own.is_empty() && rule.cors.is_none() {
+        if own.is_empty() && rule.filters.is_empty() {
             return RulePolicies::default();
         }
         let listeners = BTreeSet::from_iter(rule.attachments.iter().flat_map(|of| &of.listeners));
@@ -264,7 +265,7 @@ impl<B: Clone> PolicyTable<B> {
             let entries = Vec::from_iter(self.above(listener).chain(own.iter().copied()));
             (
                 listener.clone(),
-                Arc::new(Policies::merge(&entries, rule.cors)),
+                Arc::new(Policies::merge(&entries, rule.filters)),
             )
         });
         RulePolicies(merged.collect())

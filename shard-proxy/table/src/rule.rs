@@ -17,9 +17,9 @@ use crate::filter::{CompiledFilter, compile_filters, header_name};
 use crate::grpc::{CallCondition, CallRank};
 use crate::invalid::{InvalidValue, invalid};
 use crate::mirror::{RuleMirror, take_mirrors};
-use crate::policy::{Policies, RulePlace, RulePolicies};
+use crate::policy::{EarlyFilters, Policies, RulePlace, RulePolicies};
 use crate::step::cors::take_cors;
-use crate::step::{Cors, MakeBackend, Step};
+use crate::step::{Actions, Cors, MakeBackend, Step};
 use crate::weight::pick;
 use crate::while_asleep::WhileAsleep;
 
@@ -53,6 +53,7 @@ struct RareParts<B> {
     name: Option<Box<str>>,
     mirrors: Box<[RuleMirror<B>]>,
     cors: Option<Arc<Cors>>,
+    early_actions: Option<Arc<Actions>>,
     extensions: Option<Arc<RuleExtensions>>,
     timeouts: Timeouts,
     retry: Option<Box<Retry>>,
@@ -65,6 +66,7 @@ impl<B> RareParts<B> {
             name,
             mirrors,
             cors,
+            early_actions,
             extensions,
             timeouts,
             retry,
@@ -73,6 +75,7 @@ impl<B> RareParts<B> {
         name.is_none()
             && mirrors.is_empty()
             && cors.is_none()
+            && early_actions.is_none()
             && extensions.is_none()
             && *timeouts == NO_TIMEOUTS
             && retry.is_none()
@@ -189,6 +192,7 @@ impl<B> Rule<B> {
             Some(make_backend(target.key()?, route.kind, target.tls()))
         })?;
         let cors = take_cors(&mut spec)?;
+        let early_actions = Actions::take_early(&mut spec)?;
         let while_asleep = WhileAsleep::take(&mut spec)?;
         let extensions = RuleExtensions::take(&mut spec)?;
         let mut steps = Step::of_filters(spec.filters, make_backend)?;
@@ -233,6 +237,7 @@ impl<B> Rule<B> {
             name: spec.name.map(Into::into),
             mirrors,
             cors,
+            early_actions,
             extensions,
             timeouts: spec.timeouts,
             retry: spec.retry.map(Box::new),
@@ -276,6 +281,11 @@ impl<B> Rule<B> {
     /// The filter CORS. It is merged with the policies, because it must run before their authentication.
     pub fn cors(&self) -> Option<&Arc<Cors>> {
         self.rare.as_ref()?.cors.as_ref()
+    }
+
+    /// The actions with `beforePolicies`. They are merged with the policies too.
+    pub fn early_actions(&self) -> Option<&Arc<Actions>> {
+        self.rare.as_ref()?.early_actions.as_ref()
     }
 
     /// `None` for most rules.
@@ -335,12 +345,8 @@ impl<B> Rule<B> {
     /// With another host or path, the redirect could reveal what a policy protects.
     fn only_redirects_to_https(&self) -> bool {
         let mut steps = self.steps.iter().map(Step::filter);
-        let first = steps.find(|filter| {
-            !matches!(
-                filter,
-                Some(CompiledFilter::ResponseHeaders(_) | CompiledFilter::SuccessHeaders(_))
-            )
-        });
+        let first =
+            steps.find(|filter| !matches!(filter, Some(CompiledFilter::ResponseHeaders(_))));
         matches!(first, Some(Some(CompiledFilter::Redirect(to)))
             if to.scheme.as_deref() == Some("https") && to.hostname.is_none() && to.path.is_none())
     }
@@ -351,7 +357,10 @@ impl<B> Rule<B> {
             index: self.index,
             name: self.name(),
             attachments: &self.attachments,
-            cors: self.cors(),
+            filters: EarlyFilters {
+                cors: self.cors(),
+                actions: self.early_actions(),
+            },
         }
     }
 

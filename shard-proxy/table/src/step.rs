@@ -8,6 +8,7 @@
 //! The proxy performs a need, and `shardway explain` reports it. Steps see a request only through [`RequestHead`]. A step that
 //! concerns the response notes this in [`ResponseHooks`]. `policy/merge.rs` has the order of the fields.
 
+mod actions;
 pub(crate) mod address;
 mod api_key;
 mod authorization;
@@ -27,6 +28,7 @@ mod rate_limit;
 mod response;
 mod session_claims;
 mod token;
+mod variables;
 
 use std::sync::Arc;
 
@@ -34,6 +36,7 @@ use api::{BackendKey, RouteKind};
 use api_snapshot::config::{BackendTarget, BackendTls, Filter};
 use http::{HeaderName, HeaderValue};
 
+pub use self::actions::Actions;
 pub use self::address::AddressRules;
 pub use self::api_key::ApiKey;
 pub use self::authorization::Authorization;
@@ -42,8 +45,8 @@ pub use self::concurrency::{Concurrency, Permit};
 pub use self::cors::{Allowed, Cors};
 pub use self::csrf::Csrf;
 pub use self::error_pages::{Page, PageContent, forget_body};
-pub use self::external_auth::Authorizer;
-pub use self::head::{RequestHead, ResponseHead, cookie, query_parameter};
+pub use self::external_auth::{Authorizer, CallValues};
+pub use self::head::{Peer, RequestHead, ResponseHead, cookie, query_parameter};
 pub use self::identity::{ClaimHeaders, Identity, claim_values};
 pub use self::login::{Login, LoginPath, Logins};
 pub use self::password::Password;
@@ -68,6 +71,8 @@ pub(crate) type MakeBackend<'a, B> =
 pub enum Step<B> {
     /// A filter that needs only the head.
     Filter(CompiledFilter),
+    /// Answers or changes requests that meet conditions.
+    Actions(Arc<Actions>),
     /// Largest body, bytes.
     BodyLimit(u64),
     /// An authorizer must allow the request.
@@ -82,6 +87,8 @@ pub enum Step<B> {
     Compression(Arc<Compression>),
     /// Changes the headers of the response.
     ResponseHeaders(Arc<HeaderOps>),
+    /// Sets the headers that the response lacks.
+    DefaultHeaders(Arc<[(HeaderName, HeaderValue)]>),
     /// Removes headers that backends trust, because only policies may set them.
     RemoveHeaders(Arc<[HeaderName]>),
     /// Later authentications do not set these headers, which belong to an enforced one.
@@ -158,6 +165,8 @@ pub enum Reply<'s> {
     Refuse(Cause, Option<&'s HeaderValue>),
     /// An empty response to a preflight request.
     Preflight,
+    /// The status and the Location of an action's redirect.
+    Redirect(u16, HeaderValue),
     /// The answer of a filter.
     Filter(FilterAnswer<'s>),
 }
@@ -374,6 +383,7 @@ impl<B> Step<B> {
     pub(crate) fn depends_on_path(&self) -> bool {
         match self {
             Self::ExternalAuth(_) => true,
+            Self::Actions(actions) => actions.answer_by_path(),
             Self::Authorization(authorization) => authorization.has_paths(),
             Self::Alternative(alternative) => alternative.step.depends_on_path(),
             _ => false,
@@ -405,6 +415,7 @@ impl<B> Step<B> {
                     Self::ExternalAuth(Arc::new(Authorizer::of_filter(*spec, make_backend)))
                 }
                 Filter::BodyLimit(bytes) => Self::BodyLimit(bytes),
+                Filter::Actions(actions) => Self::Actions(Actions::compile(actions)?),
                 other => Self::Filter(compile_filter(other)?),
             })
         });
@@ -427,6 +438,7 @@ impl<B> Step<B> {
                 Ok(Some(answer)) => Flow::Respond(Reply::Filter(answer)),
                 Err(cause) => refuse(cause),
             },
+            Self::Actions(actions) => actions.on_request(head, hooks),
             Self::BodyLimit(bytes) => Flow::Need(Need::BodyLimit(*bytes)),
             Self::ExternalAuth(authorizer) => authorizer.on_request(),
             Self::Session => Flow::Need(Need::Session),
@@ -441,6 +453,10 @@ impl<B> Step<B> {
             }
             Self::ResponseHeaders(changes) => {
                 hooks.get_or_insert_default().headers = Some(Arc::clone(changes));
+                Flow::Next
+            }
+            Self::DefaultHeaders(headers) => {
+                hooks.get_or_insert_default().default_headers = Some(Arc::clone(headers));
                 Flow::Next
             }
             Self::RemoveHeaders(names) => {

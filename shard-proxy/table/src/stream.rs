@@ -92,7 +92,7 @@ impl<B> StreamRule<B> {
             index: self.index,
             name: self.name.as_deref(),
             attachments: &self.attachments,
-            cors: None,
+            filters: crate::policy::EarlyFilters::default(),
         }
     }
 }

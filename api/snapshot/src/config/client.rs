@@ -70,6 +70,9 @@ pub struct NginxHeaders {
     /// What the headers `ssl-client-*` contain. `None` leaves those of the client.
     #[n(2)]
     pub certificate: Option<CertificateDetail>,
+    /// Whether each client can choose `X-Request-ID`.
+    #[cbor(n(3), default)]
+    pub keeps_request_id: bool,
 }
 
 /// What backends learn about a validated certificate.

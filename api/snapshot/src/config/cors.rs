@@ -26,6 +26,10 @@ pub struct Cors {
     /// How long a browser can store the response to a preflight request.
     #[n(5)]
     pub max_age_secs: u32,
+    /// Whether a wildcard stands for only one label. Needs format level 4.
+    #[n(6)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub matches_one_label: Option<bool>,
 }
 
 /// An origin without the default port of its scheme, as browsers send it (RFC 6454 section 6.2).

@@ -3,7 +3,9 @@
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
-use super::{BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence};
+use super::{
+    Action, BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence,
+};
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -65,14 +67,14 @@ pub enum Filter {
         #[n(1)]
         response: Box<DirectResponse>,
     },
-    /// Changes the headers of a response that is not an error. Needs format level 4.
-    #[n(14)]
-    SuccessHeaders(#[n(0)] HeaderChanges),
+    /// Answers or changes requests that meet conditions. Needs format level 4.
+    #[n(15)]
+    Actions(#[n(0)] Vec<Action>),
 }
 
 impl Filter {
     pub(crate) fn needs_level_4(&self) -> bool {
-        matches!(self, Self::WhileAsleep { .. } | Self::SuccessHeaders(_))
+        matches!(self, Self::WhileAsleep { .. } | Self::Actions(_))
     }
 
     /// Whether it is [`Filter::WhileAsleep`].

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     ApiKeyAuth, AuthProtocol, Authorization, BackendTarget, BasicAuth, ClientAddresses, Coding,
     Compression, Concurrency, Cors, ErrorPage, HeaderChanges, JwtAuth, KeySource, LimitKey,
-    OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, RateLimit, Retry,
+    NameValue, OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, RateLimit, Retry,
 };
 use crate::policy_facts::PolicyDataKey;
 
@@ -72,6 +72,12 @@ pub enum PolicyField {
     /// `responseHeaders`. Needs format level 4.
     #[n(17)]
     ResponseHeaders(#[n(0)] HeaderChanges),
+    /// `defaultResponseHeaders`. Needs format level 4.
+    #[n(18)]
+    DefaultHeaders(#[n(0)] Vec<NameValue>),
+    /// `removeHeaders`, lower-case. Needs format level 4.
+    #[n(19)]
+    RemovedHeaders(#[n(0)] Vec<String>),
 }
 
 impl PolicyField {
@@ -96,6 +102,8 @@ impl PolicyField {
             Self::ErrorPages(_) => "errorPages",
             Self::Concurrency(_) => "concurrency",
             Self::ResponseHeaders(_) => "responseHeaders",
+            Self::DefaultHeaders(_) => "defaultResponseHeaders",
+            Self::RemovedHeaders(_) => "removeHeaders",
         }
     }
 
@@ -108,10 +116,13 @@ impl PolicyField {
                 rules.any(|rule| rule.wildcard_claims.is_some() || rule.clients.is_some())
             }
             Self::ExtAuth(authorizer) => {
-                matches!(&authorizer.filter.protocol, AuthProtocol::Http { path_prefix, .. } if path_prefix.contains('?'))
+                authorizer.options.needs_level_4()
+                    || matches!(&authorizer.filter.protocol, AuthProtocol::Http { path_prefix, .. } if path_prefix.contains('?'))
             }
             Self::Compression(compression) => compression.codings.contains(&Coding::Brotli),
-            Self::ResponseHeaders(_) => true,
+            Self::Cors(cors) => cors.matches_one_label.is_some(),
+            Self::ErrorPages(pages) => pages.iter().any(|page| page.new_status.is_some()),
+            Self::ResponseHeaders(_) | Self::DefaultHeaders(_) | Self::RemovedHeaders(_) => true,
             _ => false,
         }
     }
@@ -276,6 +287,10 @@ impl fmt::Display for PolicyField {
                 let names = set.iter().chain(add).map(|header| &header.name);
                 write!(f, "sets {}; removes {}", list(names), list(remove))
             }
+            Self::DefaultHeaders(headers) => {
+                f.write_str(&list(headers.iter().map(|header| &header.name)))
+            }
+            Self::RemovedHeaders(names) => f.write_str(&list(names)),
             Self::BodyLimit(bytes) => write!(f, "at most {bytes} bytes"),
             Self::RateLimits(limits) => f.write_str(&list(limits)),
             Self::Compression(compression) => f.write_str(&list(

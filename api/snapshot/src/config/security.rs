@@ -303,6 +303,28 @@ pub struct AuthorizerOptions {
     /// Replaces the header Host of each call.
     #[n(7)]
     pub host: Option<String>,
+    /// Headers of each call, with templates as values. Needs level 4, as do variables in `exact_target` and `sign_in_url`.
+    #[n(8)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub call_headers: Option<Vec<NameValue>>,
+    /// Whether scripts are sent to `sign_in_url` too. Needs level 4.
+    #[n(9)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signs_in_all: Option<bool>,
+    /// Replaces 503 while the authorizer fails. Needs level 4.
+    #[n(10)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure_status: Option<u16>,
+}
+
+impl AuthorizerOptions {
+    pub(super) fn needs_level_4(&self) -> bool {
+        let mut urls = self.exact_target.iter().chain(&self.sign_in_url);
+        self.call_headers.is_some()
+            || self.signs_in_all.is_some()
+            || self.failure_status.is_some()
+            || urls.any(|url| url.contains('$'))
+    }
 }
 
 /// `extAuth.cache`.

@@ -129,6 +129,10 @@ pub struct ErrorPage {
     /// The page.
     #[n(3)]
     pub body: PageBody,
+    /// Replaces the status. Needs format level 4.
+    #[n(4)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_status: Option<u16>,
 }
 
 /// The body of an error page.

@@ -40,9 +40,6 @@ fn missing(view: &Index, key: &CertificateKey) -> CertificateProblem {
 }
 
 fn parse(key: &CertificateKey, secret: &Secret) -> Result<Certificate, CertificateProblem> {
-    if secret.kind != TLS_SECRET {
-        return Err(CertificateProblem::Type(key.clone(), secret.kind.clone()));
-    }
     let read = data::certificate(&secret.data)
         .map_err(|error| CertificateProblem::Data(key.clone(), error))?;
     Ok(Certificate {
@@ -69,6 +66,20 @@ impl Certificates {
     /// # Errors
     /// Why the Secret is not a certificate.
     pub(crate) fn of(
+        &mut self,
+        view: &Index,
+        key: &CertificateKey,
+    ) -> Result<Arc<Certificate>, CertificateProblem> {
+        match view.secret(key) {
+            Some(secret) if secret.kind != TLS_SECRET => {
+                Err(CertificateProblem::Type(key.clone(), secret.kind.clone()))
+            }
+            _ => self.of_any_type(view, key),
+        }
+    }
+
+    /// As [`Certificates::of`], for the host of an Ingress: ingress-nginx ignores the type.
+    pub(crate) fn of_any_type(
         &mut self,
         view: &Index,
         key: &CertificateKey,

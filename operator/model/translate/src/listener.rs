@@ -228,7 +228,15 @@ impl CertificateResolver<'_> {
         }
         listener.has_lost_secret |=
             self.view.secret(&key).is_none() && self.view.rejected(&object).is_some();
-        let certificate = self.cache.of(self.view, &key);
+        let gateway = self
+            .view
+            .gateway(&api::GatewayKey::new(from.namespace, from.name));
+        let certificate = match gateway.filter(|_| from.kind == Kind::Gateway) {
+            Some(gateway) if gateway.meta.labels.contains_key(api::ingress::HOST_LABEL) => {
+                self.cache.of_any_type(self.view, &key)
+            }
+            _ => self.cache.of(self.view, &key),
+        };
         let is_absent = self.view.secret(&key).is_none() && self.view.rejected(&object).is_none();
         let certificate = certificate.map_err(|problem| match is_absent {
             // This is the normal state while cert-manager issues the first certificate.

@@ -14,8 +14,9 @@ const BYTES_MAX: usize = 256 * 1024;
 const PAGE_BYTES_MAX: usize = 64 * 1024;
 /// The keys of ingress-nginx, Envoy Gateway and Traefik.
 const PASSWORD_KEYS: [&str; 3] = ["auth", ".htpasswd", "users"];
-/// Each of the two takes about 200 ms, during which the checks of other tenants wait.
-const BCRYPT_COST_MAX: u32 = 12;
+/// About 800 ms, during which the other checks with a cost above 12 wait.
+const BCRYPT_COST_MAX: u32 = 14;
+/// About 200 ms, during which the checks of other tenants wait.
 const SHA_CRYPT_ROUNDS_MAX: u32 = 100_000;
 
 /// The usable content, and what is wrong with the rest.
@@ -183,7 +184,7 @@ fn check_hash(hash: &str) -> Result<(), &'static str> {
     let at_most = |number: &str, max: u32| match number.parse::<u32>() {
         Ok(number) if number <= max => Ok(()),
         _ => Err(
-            "has a hash that takes too long to check (above cost 12 of bcrypt, or 100,000 rounds)",
+            "has a hash that takes too long to check (above cost 14 of bcrypt, or 100,000 rounds)",
         ),
     };
     let sum_length = |scheme| match scheme {

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::Timestamp;
 use api::condition::reasons;
+use api::{Kind, Timestamp};
 use api_snapshot::Level;
 use api_snapshot::config::{BackendTarget, Merging, PolicyField, Strategy};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use operator_index::Index;
 use operator_objects::spec::RequestPolicy;
 
-use crate::grants::{RefFrom, absent};
+use crate::grants::{RefFrom, RefTo, absent, resolve_ref};
 use crate::policy_attachment::level_problem;
 use crate::policy_data::policy_data;
 use crate::problem::Problem;
@@ -70,6 +70,28 @@ pub(crate) fn resolve(
             unresolved.target
         });
         lacks_reference |= *target == BackendTarget::Invalid;
+    }
+    let mut foreign = policy
+        .data_objects()
+        .filter(|object| object.namespace != *from.namespace);
+    let not_permitted = foreign.find_map(|object| {
+        let to = RefTo {
+            kind: Kind::Secret,
+            namespace: &object.namespace,
+            name: &object.name,
+        };
+        let error = resolve_ref(from, to, from.grants(view, &object.namespace)).err()?;
+        Some(
+            Problem::new(reasons::REF_NOT_PERMITTED, error.to_string())
+                .at("spec.basicAuth.secretRef"),
+        )
+    });
+    if let Some(problem) = not_permitted {
+        // Without the field, the operator does not read the Secret.
+        fields.retain(|field| !matches!(field, PolicyField::BasicAuth(_)));
+        fields.push(PolicyField::Failed);
+        problems.push(problem);
+        lacks_reference = true;
     }
     let mut data_bytes = BTreeMap::new();
     for field in &fields {

@@ -33,6 +33,8 @@ pub(crate) fn rule(
     let is_replaced = policies.is_some_and(|of| of.fields.iter().any(|field| field.name == "cors"));
     let cors = compiled.cors().filter(|_| !is_replaced);
     steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
+    let early = compiled.early_actions();
+    steps.extend(early.map(|all| filter(format!("actions before the policies: {}", all.count()))));
     steps.extend(filters(&compiled.steps).into_iter().map(filter));
     let session = extensions.and_then(|extensions| extensions.session.as_deref());
     steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
@@ -132,6 +134,7 @@ pub(crate) fn can_serve(fact: &facts::Backend) -> bool {
 /// The filters of a rule or a listener, in the order in which they run.
 pub(crate) fn filters(steps: &[step::Step<Target>]) -> Vec<String> {
     let texts = steps.iter().filter_map(|step| match step {
+        step::Step::Actions(actions) => Some(format!("actions: {}", actions.count())),
         step::Step::BodyLimit(bytes) => Some(format!("a body of more than {bytes} bytes gets 413")),
         step::Step::ExternalAuth(authorizer) => Some(match &authorizer.backend {
             Some(backend) => format!(
@@ -227,9 +230,6 @@ fn filter_text(filter: &CompiledFilter) -> String {
     match filter {
         CompiledFilter::RequestHeaders(ops) => format!("request headers: {}", header_text(ops)),
         CompiledFilter::ResponseHeaders(ops) => format!("response headers: {}", header_text(ops)),
-        CompiledFilter::SuccessHeaders(ops) => {
-            format!("response headers, except for errors: {}", header_text(ops))
-        }
         CompiledFilter::Redirect(to) => {
             let parts = [
                 to.scheme.as_ref().map(|scheme| format!("scheme {scheme}")),

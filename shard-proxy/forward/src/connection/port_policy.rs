@@ -27,9 +27,10 @@ pub(super) async fn admit(
     config.apply(policy);
     let _ = client.state.port_config.set(Arc::new(config));
     if let Some(protocol) = &policy.proxy_protocol
-        && let Some(source) = proxied_client(client, stream, protocol).await?
+        && let Some((source, port)) = proxied_client(client, stream, protocol).await?
     {
         client.peer = SocketAddr::new(source.ip().to_canonical(), source.port());
+        client.state.proxied_port.set(Some(port));
     }
     policy
         .limits
@@ -42,7 +43,7 @@ async fn proxied_client(
     client: &Client,
     stream: &mut TcpStream,
     protocol: &ProxyProtocol,
-) -> Result<Option<SocketAddr>, ConnectionCause> {
+) -> Result<Option<(SocketAddr, u16)>, ConnectionCause> {
     let parsed = if protocol
         .trusted
         .iter()

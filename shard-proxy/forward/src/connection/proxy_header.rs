@@ -19,10 +19,10 @@ const TCP_OVER_IPV6: u8 = 0x21;
 /// What the first bytes of a connection are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Parsed {
-    /// A header of `length` bytes. Without a source, the peer is the client.
+    /// A header of `length` bytes. `source` has the client, and the port to which it has connected. Without it, the peer is the client.
     Header {
         length: usize,
-        source: Option<SocketAddr>,
+        source: Option<(SocketAddr, u16)>,
     },
     Incomplete,
     /// Another protocol.
@@ -66,8 +66,10 @@ fn version_1(bytes: &[u8]) -> Option<Parsed> {
                 (address.is_ipv4() == (family == "TCP4") && address.port().to_string() == port)
                     .then_some(address)
             };
-            address(destination, destination_port)?;
-            Some(address(source, source_port)?)
+            Some((
+                address(source, source_port)?,
+                address(destination, destination_port)?.port(),
+            ))
         }
         _ => return None,
     };
@@ -101,13 +103,11 @@ fn version_2(bytes: &[u8]) -> Option<Parsed> {
 }
 
 /// Reads two addresses of `N` bytes and two ports. The source is the first of each.
-fn source<const N: usize>(addresses: &[u8]) -> Option<SocketAddr>
+fn source<const N: usize>(addresses: &[u8]) -> Option<(SocketAddr, u16)>
 where
     IpAddr: From<[u8; N]>,
 {
-    let &[high, low, _, _] = addresses.get(2 * N..)?.first_chunk()?;
-    Some(SocketAddr::new(
-        (*addresses.first_chunk::<N>()?).into(),
-        u16::from_be_bytes([high, low]),
-    ))
+    let port = |at: usize| Some(u16::from_be_bytes(*addresses.get(at..)?.first_chunk()?));
+    let client = SocketAddr::new((*addresses.first_chunk::<N>()?).into(), port(2 * N)?);
+    Some((client, port(2 * N + 2)?))
 }

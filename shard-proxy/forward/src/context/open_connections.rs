@@ -56,6 +56,8 @@ pub(crate) struct ConnectionState {
     descriptor: Cell<Option<RawFd>>,
     /// Set if the port has a ClientPolicy.
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
+    /// The destination port in its PROXY header.
+    pub(crate) proxied_port: Cell<Option<u16>>,
     /// The validated chain of the client, leaf first, if a ClientPolicy forwards it.
     pub(crate) certificates: OnceCell<Box<ForwardedChain>>,
     /// The name in the validated certificate of the client, for authorizers.
@@ -132,6 +134,7 @@ impl OpenConnection {
             is_loss_reported: Cell::new(false),
             descriptor: Cell::default(),
             port_config: OnceCell::new(),
+            proxied_port: Cell::default(),
             certificates: OnceCell::new(),
             principal: OnceCell::new(),
             held_bytes: HeldBytes::default(),

@@ -174,6 +174,7 @@ impl DataPlane {
             zone: self.backends.zone(),
             awake: self.backends.take_awake(),
             stages: self.observe_stages(),
+            issuer_failures: self.policies.issuer_failures.recent(Instant::now()),
             requests: self.request_batch(meter),
             ..ShardUsage::default()
         };

@@ -27,6 +27,7 @@ use shard_proxy_table::step::RateLimit;
 
 use self::buckets::{BucketOwner, Buckets, Charge};
 use super::Gateways;
+use super::refreshes::Peers;
 use crate::policy_events::{Event, Events};
 use crate::quota::{Quota, QuotaPart};
 
@@ -109,6 +110,25 @@ impl Limits {
     /// `None` until the Gateway has its secret.
     pub(crate) fn of(&self, gateway: &GatewayKey) -> Option<Arc<GatewayLimits>> {
         self.by_key.load().get(gateway).cloned()
+    }
+
+    /// The shards with which a Gateway shares its refreshes. `None` until it has its secret.
+    pub(crate) fn peers(&self, key: &GatewayKey, own: ShardId) -> Option<Peers> {
+        let (gateway, topology) = (self.of(key)?, self.topology.lock());
+        let shards = topology
+            .placements
+            .get(key)
+            .into_iter()
+            .flat_map(Placement::all_shards);
+        let addresses = shards
+            .filter(|shard| *shard != own)
+            .filter_map(|shard| Some((shard, *topology.addresses.get(&shard)?)));
+        Some(Peers {
+            own,
+            addresses: addresses.collect(),
+            gateway: gateway.id,
+            key: gateway.datagram_key,
+        })
     }
 
     /// Takes one request from a bucket.

@@ -1,7 +1,7 @@
 //! Checks passwords on one thread of their own, because one check can take 200 ms.
 //!
 //! The thread uses at most a quarter of the shard's CPU, after a burst. The tenant that has had the least time comes next, so a flood of wrong
-//! passwords delays another tenant by one check and its pause.
+//! passwords delays another tenant by one check and its pause. Hashes that take up to four times as long have a second such thread, with half the share.
 
 mod hash;
 
@@ -61,13 +61,14 @@ struct Check {
 }
 
 impl Passwords {
-    pub(super) fn new(config: &ForwardConfig, events: Arc<Events>) -> Arc<Self> {
+    /// `parts` divides the CPU of the shard.
+    pub(super) fn new(config: &ForwardConfig, parts: f64, events: Arc<Events>) -> Arc<Self> {
         let cores = config
             .cpu_millis_max
             .map_or(f64::MAX, |millis| f64::from(millis) / 1000.0);
         Arc::new(Self {
             queue: Mutex::default(),
-            share: (cores.min(config.workers as f64) / 4.0).clamp(0.01, 1.0),
+            share: (cores.min(config.workers as f64) / parts).clamp(0.01, 1.0),
             events,
         })
     }
@@ -195,7 +196,11 @@ mod tests {
 
     #[test]
     fn floods_of_other_tenants_neither_refuse_nor_precede_a_check() {
-        let passwords = Passwords::new(&ForwardConfig::new([127, 0, 0, 1].into()), Arc::default());
+        let passwords = Passwords::new(
+            &ForwardConfig::new([127, 0, 0, 1].into()),
+            4.0,
+            Arc::default(),
+        );
         // The test takes the place of the thread.
         passwords.queue.lock().is_running = true;
         let id = |tenant: usize| TenantId::Namespace(tenant.to_string());

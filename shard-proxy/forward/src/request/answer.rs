@@ -37,10 +37,10 @@ pub(super) fn answer(
     } = outgoing;
     let EndpointResponse { mut head, body } = sent;
     headers::sanitize_response(head.status, &mut head.headers);
-    apply_response_filters(head.status, &mut head.headers, rule.filters());
+    apply_response_filters(&mut head.headers, rule.filters());
     let backend = rule.backends.get(backend);
     if let Some(backend) = backend {
-        apply_response_filters(head.status, &mut head.headers, backend.filters.iter());
+        apply_response_filters(&mut head.headers, backend.filters.iter());
     }
     if let Some(session) = session {
         session.set_token(&mut head.headers);
@@ -89,25 +89,13 @@ pub(super) fn without_endpoint(
 /// Applies those filters of a list that concern responses.
 #[inline]
 pub(super) fn apply_response_filters<'f>(
-    status: StatusCode,
     headers: &mut Headers,
     filters: impl Iterator<Item = &'f CompiledFilter>,
 ) {
     for filter in filters {
-        let ops = match filter {
-            CompiledFilter::ResponseHeaders(ops) => ops,
-            // Source: `add_header` of nginx.
-            CompiledFilter::SuccessHeaders(ops)
-                if matches!(
-                    status.as_u16(),
-                    200 | 201 | 204 | 206 | 301..=304 | 307 | 308
-                ) =>
-            {
-                ops
-            }
-            _ => continue,
-        };
-        change_response(headers, ops);
+        if let CompiledFilter::ResponseHeaders(ops) = filter {
+            change_response(headers, ops);
+        }
     }
 }
 
@@ -135,7 +123,9 @@ pub(super) fn run_hooks(
             _ => None,
         },
     };
-    match hooks.on_response(&mut head, load) {
+    let change = hooks.on_response(&mut head, load);
+    *response.status_mut() = head.status;
+    match change {
         BodyChange::Replace(_) if head_only => *response.body_mut() = ResponseBody::empty(),
         BodyChange::Replace(page) => *response.body_mut() = ResponseBody::full(page),
         BodyChange::Compress(coding) if has_stream => {
@@ -149,7 +139,10 @@ pub(super) fn run_hooks(
             else {
                 return worker.policies.events.count(Event::CompressionSkipped);
             };
-            mark_compressed(&mut head, coding);
+            mark_compressed(
+                &mut ResponseHead::new(status, response.headers_mut(), false),
+                coding,
+            );
             response.body_mut().compress(compressor);
         }
         BodyChange::Compress(_) | BodyChange::Keep => {}

@@ -14,6 +14,7 @@ use http::header::{CACHE_CONTROL, CONTENT_LENGTH, HOST, LOCATION, SET_COOKIE};
 use http::{HeaderValue, StatusCode, Uri};
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{Headers, Response};
+use shard_proxy_table::step::CallValues;
 
 use super::call::{CALL_BYTES, Call};
 use crate::authorizer_changes::Changes;
@@ -39,8 +40,9 @@ pub(super) struct Question<'a> {
     pub(super) options: Option<&'a AuthorizerOptions>,
     /// The scheme and the authority of the client's URL.
     pub(super) origin: String,
-    /// Whether a browser loads a page.
-    pub(super) is_navigation: bool,
+    pub(super) values: CallValues,
+    /// `None` for a client that gets the refusal itself.
+    pub(super) sign_in_url: Option<HeaderValue>,
     pub(super) client: SocketAddr,
     pub(super) parts: &'a Parts,
     /// Path and query, normalised and after the filters before this one.
@@ -136,15 +138,13 @@ pub(super) async fn authorize(
 
 /// The redirect to `signInURL`, if it replaces this denial.
 fn sign_in(question: &Question<'_>, denial: &Response<Bytes>) -> Option<Verdict> {
-    let url = question.options?.sign_in_url.as_deref()?;
-    if denial.status() != StatusCode::UNAUTHORIZED || !question.is_navigation {
-        return None;
-    }
-    let own = format!("{}{}", question.origin, question.target);
-    let escaped = String::from_iter(form_urlencoded::byte_serialize(own.as_bytes()));
+    let url = question
+        .sign_in_url
+        .clone()
+        .filter(|_| denial.status() == StatusCode::UNAUTHORIZED)?;
     let cookies = denial.headers().get_all(SET_COOKIE);
     let headers = cookies.map(|value| (SET_COOKIE, value.to_owned())).chain([
-        (LOCATION, url.replace("{url}", &escaped).try_into().ok()?),
+        (LOCATION, url),
         (CACHE_CONTROL, HeaderValue::from_static("no-store")),
     ]);
     Some(deny(StatusCode::FOUND, headers.collect(), Bytes::new()))

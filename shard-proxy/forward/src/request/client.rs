@@ -38,8 +38,24 @@ pub(super) fn sanitize(
     {
         return Err(Cause::BadRequest);
     }
+    // In nginx, `$` also matches before a last line break, so a restricted expression would match this path there.
+    if policy.nginx.is_some()
+        && matches!(parts.uri.path().as_bytes(), [.., b'%', b'0', b'a' | b'A'])
+    {
+        return Err(Cause::AmbiguousPath);
+    }
     let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
     let mut forwarded = connection.forwarded.clone();
+    // As ingress-nginx: a load balancer that has taken the connection at port 443 has ended its TLS.
+    if let Some(port) = connection
+        .state
+        .proxied_port
+        .get()
+        .filter(|_| policy.nginx.is_some())
+    {
+        forwarded.port = port;
+        forwarded.is_https |= port == 443;
+    }
     let is_trusted = client.is_some() || policy.lists_as_trusted(connection.peer.ip());
     let trusts_origin = is_trusted && policy.trusts_origin();
     policy.keep_original_headers(&mut parts.headers);
@@ -66,7 +82,7 @@ pub(super) fn sanitize(
     let request_id = parts
         .headers
         .get(&X_REQUEST_ID)
-        .filter(|_| is_trusted)
+        .filter(|_| is_trusted || policy.nginx.is_some_and(|nginx| nginx.keeps_request_id))
         .map(|id| id.to_owned());
     sanitize_request(parts, found, &forwarded, authority);
     if policy.headers.request_id {

@@ -18,7 +18,7 @@ use http::header::WWW_AUTHENTICATE;
 use http::{HeaderName, HeaderValue};
 use shard_proxy_table::head::Response;
 use shard_proxy_table::head::request::Parts;
-use shard_proxy_table::step::{Flow, Identity, Need, Reply, RequestHead, Run, Steps};
+use shard_proxy_table::step::{Flow, Identity, Need, Peer, Reply, RequestHead, Run, Steps};
 use shard_proxy_table::{Policies, Rule};
 
 use super::filter::{FilteredPath, filter_response};
@@ -129,6 +129,7 @@ impl Passage<'_> {
         loop {
             let route = chain.rule.map(|rule| &*rule.route);
             let mut head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
+            head.peer = peer(self.connection);
             let need = match progress
                 .run
                 .advance(chain.steps, &mut head, &mut self.record.hooks)
@@ -198,7 +199,9 @@ impl Passage<'_> {
     }
 
     pub(super) fn head(&mut self) -> RequestHead<'_> {
-        RequestHead::new(self.parts, self.path, self.client.ip(), None)
+        let mut head = RequestHead::new(self.parts, self.path, self.client.ip(), None);
+        head.peer = peer(self.connection);
+        head
     }
 
     fn reply(&self, reply: Reply<'_>) -> Stop {
@@ -207,6 +210,7 @@ impl Passage<'_> {
             Reply::Refuse(cause, Some(challenge)) => {
                 return Stop::with_header(cause, WWW_AUTHENTICATE, challenge.clone());
             }
+            Reply::Redirect(status, location) => Ok(respond::redirect(status, location)),
             Reply::Preflight => Ok(respond::preflight()),
             Reply::Filter(answer) => {
                 filter_response(self.connection, answer, self.path, self.host, self.parts)
@@ -329,4 +333,14 @@ impl Passage<'_> {
             .part_of(&self.connection.worker.buffered_bytes, namespace);
         self.body.buffer(memory).await
     }
+}
+
+#[inline]
+fn peer(connection: &Connection) -> Peer<'_> {
+    if !connection.tls {
+        return Peer::ClearText;
+    }
+    let certificates = connection.state.certificates.get();
+    let leaf = certificates.and_then(|all| all.for_nginx.as_ref());
+    leaf.map_or(Peer::Anonymous, Peer::Certified)
 }

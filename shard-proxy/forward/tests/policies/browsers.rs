@@ -15,6 +15,7 @@ fn cors(origin: &str) -> Cors {
         allow_headers: strings(&["authorization"]),
         expose_headers: Vec::new(),
         max_age_secs: 5,
+        matches_one_label: None,
     }
 }
 

@@ -121,6 +121,7 @@ fn a_body_above_its_limit_never_reaches_the_backend_whole() {
 fn error_pages_replace_only_the_body() {
     let content = DataContent::Page("page".into());
     let page = |statuses: &[u16], includes_backends, body| ErrorPage {
+        new_status: None,
         statuses: statuses.to_vec(),
         includes_backends,
         content_type: "text/html".into(),
@@ -251,6 +252,7 @@ fn response_headers_also_change_refusals() {
 #[test]
 fn a_backend_supplies_error_pages_and_its_failure_keeps_the_error() {
     let site = Site::new([PolicyField::ErrorPages(vec![ErrorPage {
+        new_status: None,
         statuses: vec![404],
         includes_backends: true,
         content_type: "text/html".into(),

@@ -21,7 +21,7 @@ pub(super) fn rules() -> Vec<RuleSpec> {
     };
     let cors = Cors {
         allow_origins: list("https://b.test"), allow_credentials: true, allow_methods: list("PUT"),
-        allow_headers: list("x-a"), expose_headers: list("x-b"), max_age_secs: 5,
+        allow_headers: list("x-a"), expose_headers: list("x-b"), max_age_secs: 5, matches_one_label: None,
     };
     let cookie = Some(SessionCookie { path: "/".into(), is_permanent: false });
     let session = SessionPersistence { name: "s".into(), cookie, timeout_secs: None, key: [1; 32] };

@@ -53,7 +53,7 @@ causes! {
     /// A browser has returned from the issuer, but its login cannot be completed.
     LoginFailed = "LF", BAD_REQUEST, "the login failed; allow cookies for this site, and open the page again\n";
     /// The claims that the policies use do not fit into a cookie.
-    SessionTooLarge = "STL", BAD_GATEWAY, "the claims or tokens of this user do not fit into cookies; claimHeaders must not name a long list\n";
+    SessionTooLarge = "STL", BAD_GATEWAY, "the claims or tokens of this user do not fit into cookies; claimHeaders must not name a long list, and forwardAccessToken needs a smaller token\n";
     /// The issuer has not supplied its keys or its discovery document, or has not redeemed the code of a login.
     IssuerFailed = "IF", SERVICE_UNAVAILABLE, "the issuer is not available, or has refused this gateway; the log of the shard has the reason\n";
     /// Too many passwords of the tenant wait for their check.

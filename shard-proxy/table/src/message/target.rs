@@ -104,7 +104,7 @@ impl FilteredPath {
         for filter in filters {
             match filter {
                 CompiledFilter::RequestHeaders(ops) => change_request(&mut parts.headers, ops),
-                CompiledFilter::ResponseHeaders(_) | CompiledFilter::SuccessHeaders(_) => {}
+                CompiledFilter::ResponseHeaders(_) => {}
                 CompiledFilter::Redirect(to) => return Ok(Some(FilterAnswer::Redirect(to))),
                 CompiledFilter::Rewrite(rewrite) => {
                     if let Some(hostname) = &rewrite.hostname {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use api::ObjectKey;
 use api_snapshot::config::{
-    PolicyField, PolicyTarget, PolicyTimeouts, Retry, Strategy, TargetLevel,
+    HeaderChanges, PolicyField, PolicyTarget, PolicyTimeouts, Retry, Strategy, TargetLevel,
 };
 use http::HeaderName;
 
-use crate::filter::compile_headers;
+use crate::filter::{compile_headers, header_name};
 use crate::invalid::InvalidValue;
 use crate::step::{
     AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Csrf, Login,
@@ -93,6 +93,19 @@ impl<B> Effect<B> {
             PolicyField::ResponseHeaders(changes) => {
                 Step::ResponseHeaders(Arc::new(compile_headers(changes)?))
             }
+            PolicyField::DefaultHeaders(set) => {
+                let headers = compile_headers(HeaderChanges {
+                    set,
+                    ..HeaderChanges::default()
+                })?;
+                Step::DefaultHeaders(headers.set.into())
+            }
+            PolicyField::RemovedHeaders(names) => Step::RemoveHeaders(
+                names
+                    .into_iter()
+                    .map(header_name)
+                    .collect::<Result<_, _>>()?,
+            ),
             PolicyField::ErrorPages(pages) => Step::ErrorPages(
                 pages
                     .into_iter()

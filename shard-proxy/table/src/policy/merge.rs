@@ -11,7 +11,7 @@ use api_snapshot::config::{
 
 use super::PolicyEntry;
 use super::field::{Effect, Field};
-use crate::step::{Alternative, Cors, LimitStage, Step, denial_id};
+use crate::step::{Actions, Alternative, Cors, LimitStage, Step, denial_id};
 
 /// The fields in effect for a rule or a listener.
 #[derive(Debug)]
@@ -30,6 +30,22 @@ pub struct Policies<B> {
     pub denials: Box<[u64]>,
 }
 
+/// The filters of a rule that run among the steps of its policies.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct EarlyFilters<'a> {
+    /// It loses only to Overrides.
+    pub(crate) cors: Option<&'a Arc<Cors>>,
+    pub(crate) actions: Option<&'a Arc<Actions>>,
+}
+
+impl EarlyFilters<'_> {
+    pub(super) fn is_empty(self) -> bool {
+        self.cors.is_none() && self.actions.is_none()
+    }
+}
+
+/// The position of the last step that only prepares a response, or answers a preflight request.
+const CORS: u8 = 2;
 /// The position of the last step before the authentications.
 const BY_CLIENT: u8 = 5;
 const FIRST_AUTHENTICATION: u8 = 6;
@@ -46,11 +62,12 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::ErrorPages(_)
         | Step::Compression(_)
         | Step::ResponseHeaders(_)
+        | Step::DefaultHeaders(_)
         | Step::RemoveHeaders(_) => 0,
         Step::KeepHeaders(_) => BY_IDENTITY,
         Step::Fail => 1,
         // A preflight request has no credentials, and a script can read a refusal only with these headers.
-        Step::Cors(_) => 2,
+        Step::Cors(_) | Step::Actions(_) => CORS,
         Step::Addresses(_) | Step::DeniedAddresses(_) => 3,
         Step::Csrf(_) => 4,
         Step::Concurrency(_) => BY_CLIENT,
@@ -73,8 +90,9 @@ fn position<B>(step: &Step<B>) -> u8 {
 }
 
 impl<B: Clone> Policies<B> {
-    /// Takes each field from the entry with the highest precedence. `own_cors`, the filter of the rule, loses only to Overrides.
-    pub(super) fn merge(entries: &[&PolicyEntry<B>], own_cors: Option<&Arc<Cors>>) -> Self {
+    /// Takes each field from the entry with the highest precedence.
+    pub(super) fn merge(entries: &[&PolicyEntry<B>], filters: EarlyFilters<'_>) -> Self {
+        let own_cors = filters.cors;
         let mut winners = BTreeMap::new();
         for entry in entries {
             let set = entry.fields.iter().map(|field| (field.name, Some(field)));
@@ -121,6 +139,16 @@ impl<B: Clone> Policies<B> {
             steps.extend(own_cors.map(|cors| Placed::alone(Step::Cors(Arc::clone(cors)))));
         }
         sort(&mut steps, &fields);
+        if let Some(actions) = filters.actions {
+            // The owner of a route must not answer the clients that a policy of another owner refuses.
+            let precedes = |placed: &Placed<'_, B>| {
+                position(&placed.step) <= CORS
+                    || placed.authority != Authority::Replaceable
+                    || placed.level < TargetLevel::Route
+            };
+            let at = steps.iter().rposition(precedes).map_or(0, |last| last + 1);
+            steps.insert(at, Placed::alone(Step::Actions(Arc::clone(actions))));
+        }
         let steps = steps
             .iter()
             .enumerate()
@@ -141,6 +169,10 @@ impl<B: Clone> Policies<B> {
                 && !field.needs_only_one
         });
         let steps = steps.collect();
+        let has_identity_headers = has_identity_headers
+            || fields
+                .iter()
+                .any(|field| matches!(field.steps(), [Step::RemoveHeaders(_)]));
         Self {
             enforced_addresses: lists.flat_map(|field| field.steps()).cloned().collect(),
             claim_namespaces: with_claims
@@ -380,7 +412,8 @@ impl<B> Policies<B> {
 
     pub(super) fn has_same_fields(&self, other: &Self) -> bool {
         fn removed<B>(policies: &Policies<B>) -> Option<&[http::HeaderName]> {
-            policies.steps.iter().find_map(|step| match step {
+            // That of the identities follows those of the fields.
+            policies.steps.iter().rev().find_map(|step| match step {
                 Step::RemoveHeaders(names) => Some(&**names),
                 _ => None,
             })

@@ -22,6 +22,7 @@ pub struct Cors {
     pub expose_headers: Allowed,
     /// Seconds for which a browser can store the response to a preflight request.
     pub max_age: HeaderValue,
+    matches_one_label: bool,
 }
 
 /// A list of allowed values.
@@ -38,7 +39,11 @@ pub enum Allowed {
 impl Cors {
     /// Whether an origin is allowed. `origin` is the value of the header `Origin`.
     pub fn allows(&self, origin: &str) -> bool {
-        lists_origin(&self.allow_origins, origin)
+        let labels = |origin: &str| origin.split('.').count();
+        self.allow_origins.iter().any(|allowed| {
+            lists_origin(std::slice::from_ref(allowed), origin)
+                && (!self.matches_one_label || allowed == "*" || labels(allowed) == labels(origin))
+        })
     }
 
     /// Whether all origins are allowed, without credentials. Then responses do not depend on the origin.
@@ -53,6 +58,7 @@ impl Cors {
             allow_methods: Allowed::compile(&spec.allow_methods)?,
             allow_headers: Allowed::compile(&spec.allow_headers)?,
             expose_headers: Allowed::compile(&spec.expose_headers)?,
+            matches_one_label: spec.matches_one_label == Some(true),
             max_age: HeaderValue::from(spec.max_age_secs),
         })
     }
@@ -136,6 +142,7 @@ mod tests {
                 allow_headers: vec![],
                 expose_headers: vec![],
                 max_age_secs: 5,
+                matches_one_label: None,
             });
             let cors = cors.unwrap();
             for (origins, expected) in [(matching, true), (others, false)] {

@@ -1,4 +1,4 @@
-//! `errorPages`: replaces the body of an error. Its status and its other headers stay, so that `Retry-After` and challenges still work.
+//! `errorPages`: replaces the body of an error. Its other headers stay, so that `Retry-After` and challenges still work.
 
 use std::sync::Arc;
 
@@ -33,6 +33,7 @@ const OF_BODY: [HeaderName; 8] = [
 pub struct Page<B> {
     statuses: Vec<u16>,
     includes_backends: bool,
+    new_status: Option<StatusCode>,
     content_type: HeaderValue,
     content: PageContent<B>,
 }
@@ -64,6 +65,7 @@ impl<B> Page<B> {
         let content_type = HeaderValue::from_str(&spec.content_type);
         Ok(Self {
             statuses: spec.statuses,
+            new_status: spec.new_status.and_then(|status| status.try_into().ok()),
             includes_backends: spec.includes_backends,
             content_type: content_type.map_err(|_| invalid("media type", spec.content_type))?,
             content: match spec.body {
@@ -101,6 +103,7 @@ impl<B> Pages<B> {
         let page = self.find(head.status, head.is_own_error)?;
         let body = load(&page.content)?;
         forget_body(head);
+        head.status = page.new_status.unwrap_or(head.status);
         head.set(CONTENT_TYPE, page.content_type.clone());
         Some(body)
     }

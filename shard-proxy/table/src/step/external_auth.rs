@@ -2,12 +2,15 @@
 
 use std::net::IpAddr;
 
+use api::template::Template;
 use api::{ObjectKey, RouteKind};
 use api_snapshot::config::{
     AuthProtocol, AuthorizerCache, AuthorizerOptions, ExternalAuth, PolicyAuthorizer,
 };
+use http::{HeaderName, HeaderValue};
 
 use super::credential::Places;
+use super::variables::{Values, Work, header_templates, template};
 use super::{Flow, Identity, MakeBackend, Need, RequestHead, refuse, stable_id};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
@@ -22,6 +25,18 @@ pub struct Authorizer<B> {
     /// `None` for a filter.
     pub options: Option<AuthorizerOptions>,
     cache: Option<CacheKeySpec>,
+    exact_target: Option<Template>,
+    sign_in_url: Option<Template>,
+    call_headers: Box<[(HeaderName, Template)]>,
+}
+
+/// The options of an authorizer that can have variables, for one request.
+#[derive(Debug)]
+pub struct CallValues {
+    /// The path and the query of the call.
+    pub exact_target: Option<String>,
+    /// Headers of the call. An empty value removes the header.
+    pub headers: Vec<(HeaderName, HeaderValue)>,
 }
 
 #[derive(Debug)]
@@ -47,6 +62,19 @@ impl<B> Authorizer<B> {
                 id: stable_id(&(policy, &spec)),
                 by,
             }),
+            exact_target: spec
+                .options
+                .exact_target
+                .as_deref()
+                .map(template)
+                .transpose()?,
+            sign_in_url: spec
+                .options
+                .sign_in_url
+                .as_deref()
+                .map(template)
+                .transpose()?,
+            call_headers: header_templates(spec.options.call_headers.clone().unwrap_or_default())?,
             options: Some(spec.options),
             ..Self::of_filter(spec.filter, make_backend)
         })
@@ -66,7 +94,53 @@ impl<B> Authorizer<B> {
             spec,
             options: None,
             cache: None,
+            exact_target: None,
+            sign_in_url: None,
+            call_headers: Box::default(),
         }
+    }
+
+    /// Expands the variables of the call.
+    ///
+    /// # Errors
+    /// If a value is too long.
+    pub fn call_values(&self, head: &RequestHead<'_>) -> Result<CallValues, Cause> {
+        let (values, work) = (Values::of(head), &mut Work::new());
+        let exact_target = self
+            .exact_target
+            .as_ref()
+            .map(|text| values.target(text, work))
+            .transpose()?;
+        let headers = self
+            .call_headers
+            .iter()
+            .map(|(name, text)| Ok((name.clone(), values.header_value(text, work)?)));
+        Ok(CallValues {
+            exact_target,
+            headers: headers.collect::<Result<_, Cause>>()?,
+        })
+    }
+
+    /// Where a browser signs in. `url` is that of its request.
+    pub fn sign_in_url(&self, head: &RequestHead<'_>, url: &str) -> Option<HeaderValue> {
+        let is_for_all = self.options.as_ref()?.signs_in_all == Some(true);
+        let mut template = self
+            .sign_in_url
+            .as_ref()
+            .filter(|_| is_for_all || head.is_navigation())?
+            .clone();
+        let escaped = String::from_iter(form_urlencoded::byte_serialize(url.as_bytes()));
+        for part in &mut template.0 {
+            if let api::template::Part::Text(text) = part {
+                *text = text.replace("{url}", &escaped);
+            }
+        }
+        HeaderValue::from_bytes(
+            &Values::of(head)
+                .expand(&template.0, &mut Work::new())
+                .ok()?,
+        )
+        .ok()
     }
 
     /// The settings of its cache.
@@ -114,6 +188,12 @@ impl<B> Authorizer<B> {
             add(name.as_ref());
             add(value.as_bytes());
         }
+        let CallValues {
+            exact_target,
+            headers,
+        } = self.call_values(head).ok()?;
+        add(exact_target.unwrap_or_default().as_bytes());
+        headers.iter().for_each(|(_, value)| add(value.as_bytes()));
         if !self.cache()?.covers_host {
             let url = [
                 head.method().as_str(),

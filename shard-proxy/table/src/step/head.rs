@@ -9,10 +9,11 @@ use api::RouteKey;
 use http::header::{ACCEPT, COOKIE, HOST};
 use http::{HeaderName, HeaderValue, Method, StatusCode};
 
-use crate::filter::CompiledFilter;
+use crate::ClientCertificate;
+use crate::filter::{CompiledFilter, HeaderOps};
 use crate::message::Cause;
 use crate::message::headers::{
-    X_FORWARDED_HOST, X_FORWARDED_PROTO, is_framing, remove_with_aliases,
+    X_FORWARDED_HOST, X_FORWARDED_PROTO, is_alias, is_framing, remove_with_aliases,
 };
 use crate::message::list_header::elements;
 use crate::message::target::{FilterAnswer, FilteredPath};
@@ -28,6 +29,21 @@ pub struct RequestHead<'a> {
     pub client: IpAddr,
     /// `None` before the request is matched, and if no rule matches.
     pub route: Option<&'a RouteKey>,
+    /// The default is [`Peer::Anonymous`].
+    pub peer: Peer<'a>,
+}
+
+/// What the connection of a request proves about its client.
+#[derive(Debug, Clone, Copy)]
+pub enum Peer<'a> {
+    /// It does not use TLS.
+    ClearText,
+    /// It has no valid certificate, or the ClientPolicy does not read the certificate.
+    Anonymous,
+    /// It has this valid certificate.
+    Certified(&'a ClientCertificate),
+    /// The request is imagined, and the actions that read its certificate are skipped.
+    Unknown,
 }
 
 impl<'a> RequestHead<'a> {
@@ -44,6 +60,7 @@ impl<'a> RequestHead<'a> {
             path,
             client,
             route,
+            peer: Peer::Anonymous,
         }
     }
 
@@ -172,11 +189,61 @@ impl<'a> RequestHead<'a> {
         let pairs = self.query().unwrap_or_default().split('&');
         let others = pairs.filter(|pair| query_parameter(Some(pair), name).is_none());
         let query = Vec::from_iter(others).join("&");
-        let separator = if query.is_empty() { "" } else { "?" };
         // Both parts come from a valid target.
-        if let Ok(uri) = format!("{}{separator}{query}", self.parts.uri.path()).parse() {
-            self.parts.uri = uri;
+        let _ = self.set_query(&query);
+    }
+
+    /// The path and the query as the client has written them.
+    pub(super) fn sent_target(&self) -> &str {
+        self.parts
+            .uri
+            .path_and_query()
+            .map_or("/", |target| target.as_str())
+    }
+
+    /// Appends the lines of a header in each spelling that a backend reads as the same. Returns the number of all lines.
+    pub(super) fn write_lines(&self, name: &str, text: &mut Vec<u8>) -> usize {
+        let (start, mut count) = (text.len(), 0);
+        for (own, line) in self.parts.headers.iter() {
+            count += 1;
+            if own.as_str().len() == name.len() && is_alias(own.as_str(), name) {
+                if text.len() > start {
+                    text.extend(if name == "cookie" { b"; " } else { b", " });
+                }
+                text.extend(line.as_bytes());
+            }
         }
+        count
+    }
+
+    /// A header that is set or removed loses its other spellings too.
+    pub(super) fn change(&mut self, changes: &HeaderOps) {
+        for (name, value) in &changes.set {
+            self.remove(name);
+            self.set(name, value);
+        }
+        let add = changes.add.iter().filter(|(name, _)| can_change(name));
+        let add = HeaderOps {
+            add: add.cloned().collect(),
+            ..HeaderOps::default()
+        };
+        crate::message::filters::change_request(&mut self.parts.headers, &add);
+        changes.remove.iter().for_each(|name| self.remove(name));
+    }
+
+    pub(super) fn set_host(&mut self, host: HeaderValue) {
+        self.parts.headers.insert(HOST, host);
+    }
+
+    pub(super) fn set_path(&mut self, path: String) {
+        self.path.rewritten = Some(path);
+    }
+
+    pub(super) fn set_query(&mut self, query: &str) -> Result<(), Cause> {
+        let separator = if query.is_empty() { "" } else { "?" };
+        let target = format!("{}{separator}{query}", self.parts.uri.path());
+        self.parts.uri = target.parse().map_err(|_| Cause::BadRequest)?;
+        Ok(())
     }
 
     #[inline]
@@ -213,6 +280,10 @@ impl<'a> ResponseHead<'a> {
         self.headers.get(name)
     }
 
+    pub(super) fn values(&self, name: &HeaderName) -> impl Iterator<Item = Value<'_>> {
+        self.headers.get_all(name)
+    }
+
     /// Whether a list contains an element, in any case.
     pub fn lists(&self, name: &HeaderName, element: &str) -> bool {
         elements(self.headers, name).any(|of| of.eq_ignore_ascii_case(element.as_bytes()))
@@ -228,7 +299,7 @@ impl<'a> ResponseHead<'a> {
         self.headers.insert(name, value);
     }
 
-    pub(super) fn change(&mut self, changes: &crate::HeaderOps) {
+    pub(super) fn change(&mut self, changes: &HeaderOps) {
         crate::message::filters::change_response(self.headers, changes);
     }
 

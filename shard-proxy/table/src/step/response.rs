@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use api_snapshot::config::Coding;
 use bytes::Bytes;
-use http::{Request, StatusCode};
+use http::{HeaderName, HeaderValue, Request, StatusCode};
 
+use super::actions::ResponseEdit;
 use super::compression::Negotiated;
 use super::concurrency::Permit;
 use super::cors_response::CrossOrigin;
@@ -22,9 +23,11 @@ pub struct ResponseHooks<B> {
     pub changes: Vec<HeaderChange>,
     /// The caller must keep it until the response has ended.
     pub permit: Option<Box<Permit>>,
+    pub(super) edits: Vec<ResponseEdit>,
     pub(super) pages: Option<Pages<B>>,
     pub(super) compression: Option<Negotiated>,
     pub(super) headers: Option<Arc<HeaderOps>>,
+    pub(super) default_headers: Option<Arc<[(HeaderName, HeaderValue)]>>,
     pub(super) cors: Option<CrossOrigin>,
 }
 
@@ -44,9 +47,11 @@ impl<B> Default for ResponseHooks<B> {
         Self {
             changes: Vec::new(),
             permit: None,
+            edits: Vec::new(),
             pages: None,
             compression: None,
             headers: None,
+            default_headers: None,
             cors: None,
         }
     }
@@ -73,10 +78,21 @@ impl<B> ResponseHooks<B> {
         head: &mut ResponseHead<'_>,
         load: impl FnOnce(&PageContent<B>) -> Option<T>,
     ) -> BodyChange<T> {
+        ResponseEdit::apply_all(&self.edits, head);
         for change in self.changes {
             apply(change, head);
         }
         let page = self.pages.and_then(|pages| pages.replace(head, load));
+        for (name, value) in self.default_headers.as_deref().unwrap_or_default() {
+            apply(
+                HeaderChange {
+                    action: Action::AddIfAbsent,
+                    name: name.clone(),
+                    value: value.clone(),
+                },
+                head,
+            );
+        }
         // Before the compression, whose headers must describe the body.
         if let Some(changes) = &self.headers {
             head.change(changes);

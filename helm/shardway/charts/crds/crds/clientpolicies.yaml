@@ -161,12 +161,16 @@ spec:
                     nullable: true
                     type: boolean
                   clientCertificate:
-                    description: "Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then."
+                    description: "Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then. In the mode AllowInsecureFallback, an invalid certificate counts as none."
                     enum:
                     - Names
                     - Leaf
                     nullable: true
                     type: string
+                  keepRequestID:
+                    description: "Whether the X-Request-ID of each client is kept, and not only that of a trusted proxy. Default: false."
+                    nullable: true
+                    type: boolean
                   trustOnlyIP:
                     description: "Whether a trusted proxy of clientIP tells only the client IP, and not the scheme, the host and the port. Default: false."
                     nullable: true

@@ -25,6 +25,326 @@ spec:
               Exactly one filter. The status of each route or listener that refers to it
               reports its mistakes.
             properties:
+              actions:
+                description: >-
+                  Redirects, responses and changes with conditions and variables, in order. The
+                  first response ends the list. Only for rules.
+                items:
+                  description: >-
+                    What happens to a request that meets all conditions. Its values can have
+                    variables, such as ${host}.
+                  properties:
+                    beforePolicies:
+                      description: >-
+                        Whether it runs before the checks of the route's own policies. Then it cannot
+                        change the request.
+                      nullable: true
+                      type: boolean
+                    redirect:
+                      description: Answers with a redirect.
+                      nullable: true
+                      properties:
+                        location:
+                          description: The URL. Only ${search} or ${target} keep the query.
+                          maxLength: 4096
+                          pattern: ^[!-~]+$
+                          type: string
+                        statusCode:
+                          description: "Default: 302."
+                          enum:
+                          - 301
+                          - 302
+                          - 303
+                          - 307
+                          - 308
+                          format: int32
+                          nullable: true
+                          type: integer
+                      required:
+                      - location
+                      type: object
+                    replaceInResponse:
+                      description: Edits lines of the response, such as Location or Set-Cookie.
+                      items:
+                        description: Replaces each line of a header that the pattern matches.
+                        properties:
+                          name:
+                            description: The header.
+                            pattern: ^[-A-Za-z0-9_.]{1,256}$
+                            type: string
+                          pattern:
+                            description: A regular expression that must match the whole line.
+                            maxLength: 1024
+                            type: string
+                          value:
+                            description: The new line, with the groups of this pattern.
+                            maxLength: 1024
+                            pattern: ^[!-~]([ -~]*[!-~])?$
+                            type: string
+                        required:
+                        - name
+                        - pattern
+                        - value
+                        type: object
+                      maxItems: 16
+                      type: array
+                    requestHeaders:
+                      description: Changes the headers of the request.
+                      nullable: true
+                      properties:
+                        add:
+                          description: They follow the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                        remove:
+                          description: Names.
+                          items:
+                            pattern: ^[-A-Za-z0-9_.]{1,256}$
+                            type: string
+                          maxItems: 16
+                          type: array
+                        set:
+                          description: They replace the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                      type: object
+                    respond:
+                      description: Answers with a response, which has no variables.
+                      nullable: true
+                      properties:
+                        body:
+                          description: "Default: none."
+                          nullable: true
+                          properties:
+                            inline:
+                              description: The text.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - inline
+                          type: object
+                        contentType:
+                          description: "Default: text/plain; charset=utf-8."
+                          maxLength: 256
+                          nullable: true
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                        headers:
+                          description: Further headers.
+                          items:
+                            description: A header of a response.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 1024
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                        statusCode:
+                          description: "Default: 200, or 503 for a whileAsleep that wakes the backend."
+                          format: int32
+                          maximum: 599.0
+                          minimum: 200.0
+                          nullable: true
+                          type: integer
+                      type: object
+                    responseHeaders:
+                      description: Changes the headers of the response.
+                      nullable: true
+                      properties:
+                        add:
+                          description: They follow the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                        remove:
+                          description: Names.
+                          items:
+                            pattern: ^[-A-Za-z0-9_.]{1,256}$
+                            type: string
+                          maxItems: 16
+                          type: array
+                        set:
+                          description: They replace the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                      type: object
+                    rewrite:
+                      description: Changes what the backend gets.
+                      nullable: true
+                      properties:
+                        host:
+                          description: The header Host. It can have a port.
+                          maxLength: 1024
+                          nullable: true
+                          pattern: ^[!-~]+$
+                          type: string
+                        path:
+                          description: The path. A result with dot segments gets 400.
+                          maxLength: 1024
+                          nullable: true
+                          pattern: ^[!-~]+$
+                          type: string
+                        query:
+                          description: The query, without the question mark.
+                          maxLength: 1024
+                          nullable: true
+                          pattern: ^[!-~]*$
+                          type: string
+                      type: object
+                    successHeaders:
+                      description: >-
+                        Changes the headers of a response with the status 200, 201, 204, 206, 301 to
+                        304, 307 or 308, as add_header of nginx does.
+                      nullable: true
+                      properties:
+                        add:
+                          description: They follow the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                        remove:
+                          description: Names.
+                          items:
+                            pattern: ^[-A-Za-z0-9_.]{1,256}$
+                            type: string
+                          maxItems: 16
+                          type: array
+                        set:
+                          description: They replace the headers with their names.
+                          items:
+                            description: A header with the limits of a ResponseHeaderModifier.
+                            properties:
+                              name:
+                                description: Name.
+                                pattern: ^[-A-Za-z0-9_.]{1,256}$
+                                type: string
+                              value:
+                                description: Value.
+                                maxLength: 4096
+                                pattern: ^[!-~]([ -~]*[!-~])?$
+                                type: string
+                            required:
+                            - name
+                            - value
+                            type: object
+                          maxItems: 16
+                          type: array
+                      type: object
+                    when:
+                      description: All must hold. The groups of their patterns are ${1}, ${2} and so on.
+                      items:
+                        description: Compares a text with a pattern.
+                        properties:
+                          negate:
+                            description: Whether the pattern must not match.
+                            nullable: true
+                            type: boolean
+                          pattern:
+                            description: A regular expression that must match the whole text.
+                            maxLength: 4096
+                            type: string
+                          value:
+                            description: A text with variables, such as ${header.user-agent}.
+                            maxLength: 1024
+                            type: string
+                        required:
+                        - pattern
+                        - value
+                        type: object
+                      maxItems: 16
+                      type: array
+                  type: object
+                maxItems: 128
+                minItems: 1
+                type: array
               bodyLimit:
                 description: Larger bodies get 413. The body is not buffered.
                 nullable: true
@@ -173,53 +493,6 @@ spec:
                 - pattern
                 - substitution
                 type: object
-              successHeaders:
-                description: >-
-                  Changes the headers of responses with the status 200, 201, 204, 206, 301 to
-                  304, 307 or 308, as add_header of nginx does. Only for rules.
-                nullable: true
-                properties:
-                  add:
-                    description: They follow the headers with their names.
-                    items:
-                      description: A header with the limits of a ResponseHeaderModifier.
-                      properties:
-                        name:
-                          description: Name.
-                          pattern: ^[-A-Za-z0-9_.]{1,256}$
-                          type: string
-                        value:
-                          description: Value.
-                          maxLength: 4096
-                          pattern: ^[!-~]([ -~]*[!-~])?$
-                          type: string
-                      required:
-                      - name
-                      - value
-                      type: object
-                    maxItems: 16
-                    type: array
-                  set:
-                    description: They replace the headers with their names.
-                    items:
-                      description: A header with the limits of a ResponseHeaderModifier.
-                      properties:
-                        name:
-                          description: Name.
-                          pattern: ^[-A-Za-z0-9_.]{1,256}$
-                          type: string
-                        value:
-                          description: Value.
-                          maxLength: 4096
-                          pattern: ^[!-~]([ -~]*[!-~])?$
-                          type: string
-                      required:
-                      - name
-                      - value
-                      type: object
-                    maxItems: 16
-                    type: array
-                type: object
               whileAsleep:
                 description: |-
                   Answers at once while a Service with the annotation shardway.dev/wake has no ready endpoint. Policies and other filters apply first. Only
@@ -285,8 +558,8 @@ spec:
             x-kubernetes-validations:
             - message: >-
                 set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite,
-                whileAsleep and successHeaders
-              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.successHeaders)].exists_one(isSet, isSet)"
+                whileAsleep and actions
+              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions)].exists_one(isSet, isSet)"
         required:
         - spec
         title: RouteFilter

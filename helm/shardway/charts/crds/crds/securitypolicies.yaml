@@ -222,12 +222,18 @@ spec:
                     pattern: ^[ !#-\[\]-~]{1,128}$
                     type: string
                   secretRef:
-                    description: "A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 12, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}."
+                    description: "A file of htpasswd under the key auth, .htpasswd or users; or a key for each user, with a hash. Hashes: bcrypt up to cost 14, apr1, MD5-crypt, SHA-crypt, {SHA}, {SSHA} and {PLAIN}."
                     properties:
                       name:
                         description: Name.
                         maxLength: 253
                         minLength: 1
+                        type: string
+                      namespace:
+                        description: "Default: that of the policy. Another one needs a ReferenceGrant."
+                        maxLength: 63
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         type: string
                     required:
                     - name
@@ -308,6 +314,13 @@ spec:
                     minimum: 1.0
                     nullable: true
                     type: integer
+                  wildcardLabels:
+                    description: "The labels for which a * in a host stands: Any (default), or One, as in ingress-nginx."
+                    enum:
+                    - Any
+                    - One
+                    nullable: true
+                    type: string
                 type: object
               csrf:
                 description: >-
@@ -330,7 +343,8 @@ spec:
                   Inherited fields that do not apply to the targets. Those from a policy with the
                   strategy Overrides or Additive still apply.
                 items:
-                  pattern: ^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth)$
+                  pattern: >-
+                    ^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders)$
                   type: string
                 maxItems: 16
                 minItems: 1
@@ -455,6 +469,13 @@ spec:
                       type: string
                     maxItems: 16
                     type: array
+                  failureStatus:
+                    description: "The status for requests that are refused because the authorizer fails. Default: 503."
+                    format: int32
+                    maximum: 599.0
+                    minimum: 400.0
+                    nullable: true
+                    type: integer
                   forwardBody:
                     description: Sends the body to the authorizer.
                     nullable: true
@@ -483,10 +504,11 @@ spec:
                   path:
                     description: >-
                       The path and query of each call, as with auth-url of ingress-nginx. The call is
-                      a GET with the original request in headers.
+                      a GET with the original request in headers. The query can have the variables of
+                      a RouteFilter's actions.
                     maxLength: 1024
                     nullable: true
-                    pattern: ^/[!$-;=?-Z_a-z~]*$
+                    pattern: ^/[!$-;=?-Z_a-{}~]*$
                     type: string
                   pathPrefix:
                     description: >-
@@ -503,10 +525,39 @@ spec:
                     - GRPC
                     nullable: true
                     type: string
+                  setHeaders:
+                    description: >-
+                      Further headers of each call with path. The values can have the variables of a
+                      RouteFilter's actions; an empty result removes the header.
+                    items:
+                      description: A header with the limits of a ResponseHeaderModifier.
+                      properties:
+                        name:
+                          description: Name.
+                          pattern: ^[-A-Za-z0-9_.]{1,256}$
+                          type: string
+                        value:
+                          description: Value.
+                          maxLength: 4096
+                          pattern: ^[!-~]([ -~]*[!-~])?$
+                          type: string
+                      required:
+                      - name
+                      - value
+                      type: object
+                    maxItems: 16
+                    type: array
+                  signInFor:
+                    description: "The clients that are sent to signInURL: Browsers (default) that load a page, or All, as in ingress-nginx."
+                    enum:
+                    - Browsers
+                    - All
+                    nullable: true
+                    type: string
                   signInURL:
                     description: >-
-                      Where a browser is sent after status 401. {url} stands for the URL of its
-                      request.
+                      Where a browser is sent after status 401. {url} stands for the escaped URL of
+                      its request. It can also have the variables of a RouteFilter's actions.
                     maxLength: 1024
                     nullable: true
                     pattern: ^(https?://|/)[!-~]*$
@@ -526,6 +577,8 @@ spec:
                     path, pathPrefix, allowStatuses, allowedResponseHeaders and clientHeaders are
                     only for the protocol HTTP
                   rule: "!has(self.protocol) || self.protocol == 'HTTP' || !(has(self.path) || has(self.pathPrefix) || has(self.allowStatuses) || has(self.allowedResponseHeaders) || has(self.clientHeaders))"
+                - message: setHeaders needs path
+                  rule: has(self.path) || !has(self.setHeaders)
                 - message: a call with path is a GET without a body; use pathPrefix
                   rule: "!(has(self.path) && has(self.forwardBody))"
                 - message: a decision about a body cannot be cached; remove cache or forwardBody
@@ -927,6 +980,16 @@ spec:
                   rule: has(self.secretRef) || has(self.clientID)
                 - message: set either discoveryURL or endpoints
                   rule: "!(has(self.discoveryURL) && has(self.endpoints))"
+              removeHeaders:
+                description: >-
+                  Headers that clients cannot send, because backends trust them. They are removed
+                  before all checks.
+                items:
+                  pattern: ^[-A-Za-z0-9_.]{1,256}$
+                  type: string
+                maxItems: 64
+                minItems: 1
+                type: array
               satisfy:
                 description: "All (default), or Any: a client must pass only one of clientIPs.allow, basicAuth, apiKey, jwt, oidc and extAuth of this policy."
                 enum:
@@ -1057,7 +1120,7 @@ spec:
               rule: >-
                 has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) ||
                 has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) ||
-                has(self.authorization) || has(self.extAuth)
+                has(self.authorization) || has(self.extAuth) || has(self.removeHeaders)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
               rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
             - message: a policy that selects routes cannot have the strategy Overrides; remove strategy

@@ -85,13 +85,34 @@ spec:
                 required:
                 - perClient
                 type: object
+              defaultResponseHeaders:
+                description: Headers for the responses that lack them, also for errors.
+                items:
+                  description: A header with the limits of a ResponseHeaderModifier.
+                  properties:
+                    name:
+                      description: Name.
+                      pattern: ^[-A-Za-z0-9_.]{1,256}$
+                      type: string
+                    value:
+                      description: Value.
+                      maxLength: 4096
+                      pattern: ^[!-~]([ -~]*[!-~])?$
+                      type: string
+                  required:
+                  - name
+                  - value
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
               disable:
                 description: >-
                   Inherited fields that do not apply to the targets. Those from a policy with the
                   strategy Overrides or Additive still apply.
                 items:
                   pattern: >-
-                    ^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders)$
+                    ^(timeouts|retry|requestBody|rateLimits|concurrency|compression|errorPages|responseHeaders|defaultResponseHeaders)$
                   type: string
                 maxItems: 16
                 minItems: 1
@@ -183,8 +204,17 @@ spec:
                       - Any
                       nullable: true
                       type: string
+                    statusCode:
+                      description: The new status.
+                      format: int32
+                      maximum: 599.0
+                      minimum: 400.0
+                      nullable: true
+                      type: integer
                     statuses:
-                      description: The response keeps its status, unless a backend supplies the page.
+                      description: >-
+                        The response keeps its status, unless statusCode is set or a backend supplies
+                        the page.
                       items:
                         format: int32
                         maximum: 599.0
@@ -519,7 +549,8 @@ spec:
               rule: >-
                 has(self.disable) || has(self.timeouts) || has(self.retry) ||
                 has(self.requestBody) || has(self.rateLimits) || has(self.concurrency) || has(self.compression) ||
-                has(self.errorPages) || has(self.responseHeaders)
+                has(self.errorPages) || has(self.responseHeaders) ||
+                has(self.defaultResponseHeaders)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
               rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
             - message: a policy that selects routes cannot have the strategy Overrides; remove strategy

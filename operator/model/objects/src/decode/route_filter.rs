@@ -1,5 +1,7 @@
 //! RouteFilter.
 
+mod actions;
+
 use api::expression::{Expression, PathRewrite};
 use api::{Problem, problem};
 use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
@@ -13,6 +15,18 @@ use crate::spec::{Meta, Object, RouteFilter};
 
 pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec: RouteFilterSpec = spec(object)?;
+    let (actions, mistakes): (Vec<_>, Vec<_>) =
+        spec.actions.into_iter().map(actions::action).unzip();
+    let mistake = actions
+        .iter()
+        .zip(mistakes)
+        .enumerate()
+        .find_map(|(at, (action, mistake))| {
+            let mistake = mistake
+                .map(str::to_owned)
+                .or_else(|| actions::check(action).err())?;
+            Some(format!("spec.actions[{at}]: {mistake}"))
+        });
     let filters = [
         spec.body_match.map(body_match),
         spec.body_limit
@@ -20,8 +34,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem
         spec.direct_response
             .map(|spec| Filter::DirectResponse(response(spec, 200))),
         spec.while_asleep.map(while_asleep),
-        spec.success_headers
-            .map(|spec| Filter::SuccessHeaders(header_changes(spec.set, spec.add, &[]))),
+        (!actions.is_empty()).then_some(Filter::Actions(actions)),
         spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
             pattern: rewrite.pattern,
             substitution: rewrite.substitution,
@@ -34,7 +47,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem
         .ok_or_else(|| problem!("spec", "has no filter that this version supports"))?;
     Ok(Object::RouteFilter(RouteFilter {
         meta,
-        mistake: check_rewrite(&filter).err(),
+        mistake: mistake.or_else(|| check_rewrite(&filter).err()),
         filter,
     }))
 }
@@ -97,22 +110,21 @@ fn while_asleep(spec: route_filter::WhileAsleep) -> Filter {
     Filter::WhileAsleep { wakes, response }
 }
 
-pub(super) fn header_changes(
-    set: Vec<route_filter::LongHeader>,
-    add: Vec<route_filter::LongHeader>,
-    remove: &[String],
-) -> HeaderChanges {
-    let [set, add] = [set, add].map(|headers| {
-        list(Some(headers), |header| NameValue {
-            name: header.name.to_ascii_lowercase(),
-            value: header.value,
-        })
-    });
+pub(super) fn header_changes(spec: route_filter::HeaderChanges) -> HeaderChanges {
+    let route_filter::HeaderChanges { set, add, remove } = spec;
+    let [set, add] = [set, add].map(headers);
     let remove = remove
         .iter()
         .map(|name| name.to_ascii_lowercase())
         .collect();
     HeaderChanges { set, add, remove }
+}
+
+pub(super) fn headers(specs: Vec<route_filter::LongHeader>) -> Vec<NameValue> {
+    list(Some(specs), |header| NameValue {
+        name: header.name.to_ascii_lowercase(),
+        value: header.value,
+    })
 }
 
 fn response(spec: route_filter::DirectResponse, default_status: i32) -> DirectResponse {

@@ -3,14 +3,17 @@
 mod login;
 
 use api::path::normalise;
+use api::template::Template;
 use api::{Kind, RouteKind};
 use api::{Problem, problem};
 use api_pool::policy::{self as common, SecretRef};
+use api_pool::route_filter::LongHeader;
 use api_pool::security_policy::{self as crd, SecurityPolicySpec};
 use api_snapshot::config::{
-    ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerCache, AuthorizerOptions,
-    BUFFERED_BYTES_MAX, BackendTarget, BasicAuth, ClaimHeader, ClientAddresses, CredentialPlace,
-    ExternalAuth, JwtAuth, JwtProvider, KeySource, PathMatch, PolicyAuthorizer, PolicyField,
+    self, ApiKeyAuth, AuthProtocol, Authorization, AuthorizationRule, AuthorizerCache,
+    AuthorizerOptions, BUFFERED_BYTES_MAX, BackendTarget, BasicAuth, ClaimHeader, ClientAddresses,
+    CredentialPlace, ExternalAuth, JwtAuth, JwtProvider, KeySource, NameValue, PathMatch,
+    PolicyAuthorizer, PolicyField,
 };
 use api_snapshot::policy_facts::{DataContent, PolicyDataKey};
 use serde_json::Value;
@@ -63,6 +66,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.oidc.map(|spec| decoder.oidc(spec)),
         spec.authorization.map(authorization),
         spec.ext_auth.map(|spec| decoder.ext_auth(spec)),
+        (!spec.remove_headers.is_empty()).then(|| removed_headers(&spec.remove_headers)),
     ];
     let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
     let backends = decoder.backends;
@@ -72,7 +76,16 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
 impl Decoder<'_> {
     fn basic_auth(&self, spec: crd::BasicAuth) -> Result {
         Ok(PolicyField::BasicAuth(BasicAuth {
-            users: self.secret(&spec.secret_ref, DataContent::Passwords),
+            users: PolicyDataKey {
+                object: Kind::Secret.object(
+                    spec.secret_ref
+                        .namespace
+                        .as_deref()
+                        .unwrap_or(self.namespace),
+                    &spec.secret_ref.name,
+                ),
+                content: DataContent::Passwords,
+            },
             realm: spec.realm.unwrap_or_else(|| "Restricted".into()),
             user_header: spec
                 .user_header
@@ -194,17 +207,36 @@ impl Decoder<'_> {
                 "the authorizer gets the URL in the header X-Original-URL",
             ),
         ] {
-            if text.as_ref().is_some_and(|text| text.contains('$')) {
+            if let Err(mistake) = Template::parse(text.as_deref().unwrap_or_default(), 0) {
                 return Err(problem!(
                     "spec.extAuth.{field}",
-                    "variables of nginx are not supported; {fix}. Write a literal $ as %24"
+                    "variables of nginx are not supported; {fix}. Otherwise, {mistake}"
                 ));
             }
         }
+        // With a variable in the path, a client could choose an endpoint that allows each request.
+        let target = spec.path.as_deref().unwrap_or_default();
+        if target
+            .split('?')
+            .next()
+            .is_some_and(|path| path.contains(['$', '{', '}']))
+        {
+            return Err(problem!(
+                "spec.extAuth.path",
+                "only its query can have variables; write a literal $ as %24"
+            ));
+        }
+        let call_headers = call_headers(spec.set_headers)?;
         let is_like_nginx = spec.path.is_some();
         let options = AuthorizerOptions {
             exact_target: spec.path,
             host: spec.host,
+            call_headers,
+            signs_in_all: (spec.sign_in_for.as_deref() == Some("All")).then_some(true),
+            failure_status: spec
+                .failure_status
+                .map(|status| status as u16)
+                .filter(|status| *status != 503),
             allows_any_success: spec
                 .allow_statuses
                 .map_or(is_like_nginx, |statuses| statuses == "Any2xx"),
@@ -251,6 +283,15 @@ impl Decoder<'_> {
     }
 }
 
+fn removed_headers(names: &[String]) -> Result {
+    let names = names
+        .iter()
+        .map(|name| identity_header("removeHeaders", name));
+    names
+        .collect::<Result<_>>()
+        .map(PolicyField::RemovedHeaders)
+}
+
 fn client_ips(spec: crd::ClientIps) -> Result {
     Ok(PolicyField::ClientAddresses(ClientAddresses {
         allow: ranges("clientIPs.allow", &spec.allow)?,
@@ -267,8 +308,14 @@ fn cors(spec: crd::Cors) -> Result {
         expose_headers: spec.expose_headers,
         max_age_secs: spec.max_age.map_or(DEFAULT_MAX_AGE_SECS, i32::unsigned_abs),
     };
+    let matches_one_label = (spec.wildcard_labels.as_deref() == Some("One")).then_some(true);
     cors.validated()
-        .map(PolicyField::Cors)
+        .map(|cors| {
+            PolicyField::Cors(config::Cors {
+                matches_one_label,
+                ..cors
+            })
+        })
         .map_err(|problem| problem.below("spec"))
 }
 
@@ -313,6 +360,18 @@ fn authorization(spec: crd::Authorization) -> Result {
         rules: rules.collect::<Result<_>>()?,
         allows_others: spec.default.as_deref() == Some("Allow"),
     }))
+}
+
+fn call_headers(specs: Vec<LongHeader>) -> Result<Option<Vec<NameValue>>> {
+    let headers = specs.into_iter().map(|LongHeader { name, value }| {
+        Template::parse(&value, 0)
+            .map_err(|mistake| problem!("spec.extAuth.setHeaders", "{name}: {mistake}"))?;
+        Ok(NameValue {
+            name: name.to_ascii_lowercase(),
+            value,
+        })
+    });
+    Ok(Some(headers.collect::<Result<Vec<_>>>()?).filter(|all| !all.is_empty()))
 }
 
 fn authorizer_cache(spec: crd::AuthorizerCache) -> Result<AuthorizerCache> {

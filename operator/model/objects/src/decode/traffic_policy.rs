@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::duration::milliseconds;
 use super::fields::spec;
 use super::policy::{config_map_key, duplicate, duration, policy_backend, ranges, request_policy};
-use super::route_filter::header_changes;
+use super::route_filter::{header_changes, headers};
 use crate::spec::{Meta, Object};
 
 type Result<T = PolicyField> = std::result::Result<T, Problem>;
@@ -55,13 +55,13 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.concurrency.as_ref().map(concurrency),
         spec.compression.map(|spec| Ok(compression(spec))),
         (!pages.is_empty()).then_some(Ok(PolicyField::ErrorPages(pages))),
-        spec.response_headers.map(|spec| {
-            Ok(PolicyField::ResponseHeaders(header_changes(
-                spec.set,
-                spec.add,
-                &spec.remove,
+        (!spec.default_response_headers.is_empty()).then(|| {
+            Ok(PolicyField::DefaultHeaders(headers(
+                spec.default_response_headers,
             )))
         }),
+        spec.response_headers
+            .map(|spec| Ok(PolicyField::ResponseHeaders(header_changes(spec)))),
     ];
     let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
     request_policy(object, meta, Kind::TrafficPolicy, fields, backends)
@@ -183,6 +183,7 @@ fn compression(spec: crd::Compression) -> PolicyField {
 fn error_page(namespace: &str, spec: crd::ErrorPage) -> ErrorPage {
     ErrorPage {
         statuses: statuses(&spec.statuses),
+        new_status: spec.status_code.map(|status| status as u16),
         includes_backends: spec.from.as_deref() == Some("Any"),
         content_type: spec
             .content_type

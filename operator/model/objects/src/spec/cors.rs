@@ -70,6 +70,7 @@ impl Cors {
         }
         Ok(config::Cors {
             allow_origins,
+            matches_one_label: None,
             allow_credentials: self.allow_credentials,
             allow_methods: self.allow_methods.clone(),
             allow_headers: self.allow_headers.clone(),

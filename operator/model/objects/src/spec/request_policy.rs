@@ -49,6 +49,14 @@ impl RequestPolicy {
         {
             true => Level::SELECTORS,
             false if self.merging.is_additive => Level::ADDITIVE,
+            // An older operator would read the Secret with this name in the namespace of the policy.
+            false
+                if self
+                    .data_objects()
+                    .any(|object| object.namespace != *self.meta.namespace) =>
+            {
+                Level::POLICY_OPTIONS
+            }
             false => self
                 .fields
                 .iter()

@@ -166,14 +166,25 @@ fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
                     .at("spec.whileAsleep"),
             )
         }
-        Filter::SuccessHeaders(_)
-            if !matches!(context.from.kind, Kind::HttpRoute | Kind::GrpcRoute) =>
-        {
-            Err(Problem::unsupported(
-                "a listener does not change responses; move the filter to a rule",
+        Filter::Actions(_) if !matches!(context.from.kind, Kind::HttpRoute | Kind::GrpcRoute) => {
+            Err(
+                Problem::unsupported("a listener has no actions; move the filter to a rule")
+                    .at("spec.actions"),
             )
-            .at("spec.successHeaders"))
         }
+        Filter::Actions(actions) => actions.iter().enumerate().try_for_each(|(index, action)| {
+            let replaced = action.replacements.iter().map(|one| &one.pattern);
+            let mut patterns = action
+                .conditions
+                .iter()
+                .map(|one| &one.pattern)
+                .chain(replaced);
+            patterns.try_for_each(|text| {
+                context
+                    .expressions
+                    .check(text, &format_args!("spec.actions[{index}]"))
+            })
+        }),
         Filter::BodyMatch(_) if context.from.kind != Kind::HttpRoute => Err(Problem::unsupported(
             "only a rule of an HTTPRoute can use bodyMatch",
         )),

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::{reasons, types};
-use api::expression::PathRewrite;
+use api::expression::Groups;
 use api::{Kind, RouteKey, Timestamp};
 use api_snapshot::GatewayEntry;
-use api_snapshot::config::Filter;
+use api_snapshot::config::{Action, Filter};
 use operator_index::Index;
 use operator_objects::spec::HttpFilter;
 
@@ -141,6 +141,7 @@ impl Translation {
 /// Estimated bytes for finding these rules in a shard, which stores each match under each host, and for their compiled rewrites.
 pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
     const ENTRY_BYTES: usize = 160;
+    const ACTION_BYTES: usize = 512;
     let entries = rules.iter().map(|(_, rule)| {
         let attachments = rule.attachments().iter();
         let hosts = attachments.map(|attachment| attachment.hosts.len());
@@ -154,7 +155,18 @@ pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
     let rewrites = rules.iter().filter(
         |(_, rule)| matches!(rule, GatewayEntry::Rule(rule) if rule.filters.iter().any(is_rewrite)),
     );
-    entries.sum::<usize>() * ENTRY_BYTES + rewrites.count() * PathRewrite::BYTES_MAX
+    let filters = rules.iter().flat_map(|(_, rule)| match rule {
+        GatewayEntry::Rule(rule) => &rule.filters[..],
+        _ => &[],
+    });
+    let actions = filters.flat_map(|filter| match filter {
+        Filter::Actions(actions) => &actions[..],
+        _ => &[],
+    });
+    let with_groups = BTreeSet::from_iter(actions.clone().flat_map(Action::patterns_with_groups));
+    entries.sum::<usize>() * ENTRY_BYTES
+        + actions.count() * ACTION_BYTES
+        + (rewrites.count() + with_groups.len()) * Groups::BYTES_MAX
 }
 
 pub(super) fn too_large(namespace: &str, bytes_max: usize) -> Problem {

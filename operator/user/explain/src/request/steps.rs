@@ -162,9 +162,14 @@ impl Passage<'_, '_> {
                 ));
                 self.run.pass(steps);
             }
+            Step::Actions(actions) if actions.read_certificate() => {
+                self.answer
+                    .assume("no action answers because of the client's certificate".to_owned());
+            }
             _ => {}
         }
         let mut head = self.request.head(self.route);
+        head.peer = shard_proxy_table::step::Peer::Unknown;
         let need = match self.run.advance(steps, &mut head, &mut None) {
             Flow::Next => return Ok(()),
             Flow::Respond(reply) => return Err(self.reply(&reply, source)),
@@ -191,6 +196,7 @@ impl Passage<'_, '_> {
                 Outcome::refuse(Cause::AddressDenied, &details)
             }
             Reply::Refuse(cause, _) => Outcome::refuse(*cause, source),
+            Reply::Redirect(status, to) => Outcome::redirect(*status, crate::text::value(to)),
             Reply::Preflight => {
                 let source = if source.is_empty() {
                     "the filter CORS"

@@ -30,6 +30,10 @@ const OTHER_WORDS: &[&str] = &[
     "Problems", "Notes", "File", "Backends",
     // Values of `failoverTo`, `ingressNginx.clientCertificate` and `claims[].type`.
     "Weighted", "Names", "Wildcard", "Brotli",
+    // Values of `wildcardLabels`, `signInFor`, the variable `certificate.state`, and a mode of client certificates.
+    "One", "Browsers", "Valid", "Missing", "AllowInsecureFallback",
+    // Attributes of cookies, and a version of TLS in nginx.
+    "Domain", "HttpOnly", "SameSite", "Secure", "TLSv1",
     // Kinds of cert-manager and Envoy Gateway.
     "Certificate", "ClusterIssuer", "Issuer", "Backend",
     // Policies of other gateways.

@@ -1,4 +1,4 @@
-//! The thread that sends this shard's counts to the other shards, and charges theirs. It needs no operator.
+//! The thread that sends this shard's counts to the other shards, and charges theirs. It also answers their questions about refreshes. It needs no operator.
 //!
 //! It has its own thread, because a worker or the control thread can be busy for longer than a peer waits.
 
@@ -14,6 +14,7 @@ use api::ShardId;
 use super::buckets::Count;
 use super::datagram::{self, BYTES_MAX, COUNTS_MAX, Datagram, Head};
 use super::{GatewayLimits, Limits, UNSTRETCHED};
+use crate::policy::refreshes::{Question, Refreshes};
 use crate::policy_events::Event;
 
 /// Time between two batches of counts.
@@ -34,6 +35,7 @@ struct Exchange {
     own: ShardId,
     socket: Option<UdpSocket>,
     peers: BTreeMap<ShardId, Peer>,
+    refreshes: Arc<Refreshes>,
     /// It begins with the time, so that it also grows across restarts.
     sequence: u64,
 }
@@ -54,6 +56,7 @@ impl Limits {
         self: &Arc<Self>,
         own: ShardId,
         address: SocketAddr,
+        refreshes: Arc<Refreshes>,
     ) -> io::Result<Option<SocketAddr>> {
         let socket = bind(address).inspect_err(|error| {
             tracing::warn!(%address, %error, "no socket for the counts of rate limits; this shard applies each limit alone");
@@ -66,6 +69,7 @@ impl Limits {
             own,
             socket: socket.ok(),
             peers: BTreeMap::new(),
+            refreshes,
             sequence: UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64,
         };
         let limits = Arc::downgrade(self);
@@ -119,12 +123,38 @@ impl Exchange {
             else {
                 return std::thread::sleep(rest);
             };
-            if let Ok(length) = socket.recv(&mut buffer)
-                && self.receive(limits, &buffer[..length]).is_none()
-            {
+            let Ok((length, sender)) = socket.recv_from(&mut buffer) else {
+                continue;
+            };
+            let accepted = match Question::parse(&buffer[..length]) {
+                Some(question) => self.answer(limits, &question, &buffer[..length], sender),
+                None => self.receive(limits, &buffer[..length]),
+            };
+            if accepted.is_none() {
                 limits.events.count(Event::CountsRefused);
             }
         }
+    }
+
+    fn answer(
+        &self,
+        limits: &Limits,
+        question: &Question,
+        bytes: &[u8],
+        sender: SocketAddr,
+    ) -> Option<()> {
+        let key = limits
+            .topology
+            .lock()
+            .by_id
+            .get(&question.gateway)?
+            .datagram_key;
+        // The peer repeats a question whose answer is lost.
+        let _ = self
+            .socket
+            .as_ref()?
+            .send_to(&self.refreshes.answer(question, bytes, &key)?, sender);
+        Some(())
     }
 
     /// `None` if the datagram is not from a peer, is repeated, or has no section of a Gateway of this shard.
@@ -324,6 +354,7 @@ mod tests {
             own: ShardId(0),
             socket: None,
             peers,
+            refreshes: Refreshes::new(Arc::default()),
             sequence: 0,
         };
         let mut bucket = 0;

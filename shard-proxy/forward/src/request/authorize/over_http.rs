@@ -10,10 +10,7 @@ use crate::header_change::{Action, HeaderChange};
 use crate::headers::{is_framing, remove_with_aliases, sanitize_response};
 
 pub(super) fn request(question: &Question<'_>, path_prefix: &str) -> http::Result<Request<Bytes>> {
-    if let Some(target) = question
-        .options
-        .and_then(|options| options.exact_target.as_deref())
-    {
+    if let Some(target) = &question.values.exact_target {
         return forward_auth_request(question, target);
     }
     let is_sent = |name: Name<'_>| {
@@ -82,6 +79,17 @@ fn forward_auth_request(question: &Question<'_>, own_target: &str) -> http::Resu
     ] {
         remove_with_aliases(&mut headers, name);
         headers.insert(name, HeaderValue::try_from(value)?);
+    }
+    for (name, value) in question
+        .values
+        .headers
+        .iter()
+        .filter(|(name, _)| name != HOST && !is_framing(name))
+    {
+        remove_with_aliases(&mut headers, name.as_str());
+        if !value.is_empty() {
+            headers.insert(name, value);
+        }
     }
     let lines = headers.iter();
     lines

@@ -109,7 +109,7 @@ impl Passage<'_> {
         let is_right = connection
             .worker
             .policies
-            .passwords
+            .passwords(hash)
             .check(tenant, password, hash)
             .await;
         if !is_right.ok_or(Cause::PasswordsBusy)? || found.is_err() {

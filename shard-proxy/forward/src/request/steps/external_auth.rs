@@ -43,7 +43,8 @@ impl Passage<'_> {
         let path = self.path.changed().unwrap_or(self.parts.uri.path());
         let target = with_path(&self.parts.uri, path)?;
         let head = self.head();
-        let (origin, is_navigation) = (head.origin(), head.is_navigation());
+        let (origin, values) = (head.origin(), authorizer.call_values(&head)?);
+        let sign_in_url = authorizer.sign_in_url(&head, &format!("{origin}{target}"));
         let question = Question {
             connection: self.connection,
             filter: &authorizer.spec,
@@ -51,13 +52,15 @@ impl Passage<'_> {
             client: self.client,
             parts: self.parts,
             origin,
-            is_navigation,
+            values,
+            sign_in_url,
             target,
             length: self.body.length(),
             body,
         };
         let backend = authorizer.backend.as_ref().ok_or(Cause::FilterFailed)?;
-        match authorize(&question, backend, namespace).await? {
+        let verdict = authorize(&question, backend, namespace).await;
+        match verdict.map_err(|cause| failure(cause, authorizer))? {
             Verdict::Allow(changes) => {
                 if let Some((key, cache)) = key.zip(authorizer.cache()) {
                     self.remember_decision(key, &changes, cache.ttl_secs, namespace);
@@ -96,4 +99,17 @@ impl Passage<'_> {
             worker.policies.events.count(Event::AuthorizerCacheFull);
         }
     }
+}
+
+fn failure(cause: Cause, authorizer: &Authorizer<BackendHandle>) -> Stop {
+    let status = authorizer
+        .options
+        .as_ref()
+        .and_then(|options| options.failure_status?.try_into().ok());
+    let Some(status) = status.filter(|_| cause == Cause::AuthorizerFailed) else {
+        return cause.into();
+    };
+    let mut response = crate::respond::failed(cause);
+    *response.status_mut() = status;
+    Stop::Answered(Box::new(response), Some(cause))
 }

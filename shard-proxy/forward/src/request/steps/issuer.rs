@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api_snapshot::config::{OidcLogin, TENANT_ID};
 use bytes::Bytes;
@@ -141,8 +141,15 @@ impl Issuer {
         Ok(response)
     }
 
-    /// Counts a failure, and logs it unless another one was logged shortly before.
+    /// As [`Issuer::log`], and `shardway status` shows the reason.
     pub(super) fn report(&self, url: &str, reason: &str) {
+        let failures = &self.worker.policies.issuer_failures;
+        failures.record(&self.namespace, url, reason, Instant::now());
+        self.log(url, reason);
+    }
+
+    /// Counts a failure, and logs it unless another one was logged shortly before.
+    pub(super) fn log(&self, url: &str, reason: &str) {
         self.worker.policies.events.count(Event::IssuerFailed);
         if self.worker.issuer_logged.permits(LOG_PAUSE) {
             tracing::warn!(

@@ -95,7 +95,8 @@ impl Passage<'_> {
                     head.parameter("error_description"),
                 );
                 let error = IssuerError::new(&code, &description.unwrap_or_default(), &[]);
-                issuer.report(
+                // Any client can send such a text, so it stays out of the status.
+                issuer.log(
                     &login.spec.issuer,
                     &error.reason("the browser has returned"),
                 );

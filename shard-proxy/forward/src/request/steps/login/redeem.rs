@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::failure::IssuerError;
 use super::sealed::PendingLogin;
 use super::session::Session;
-use super::tokens::{json_of, tokens_in};
+use super::tokens::{json_of, kept, tokens_in};
 use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::cause::Cause;
@@ -113,7 +113,7 @@ pub(super) async fn redeem(
     };
     if login.spec.keeps_tokens() {
         let tokens = tokens_in(&tokens).ok_or_else(|| fail("the response has no access token"))?;
-        session.set_tokens(Arc::new(tokens));
+        session.set_tokens(Arc::new(kept(tokens, &login.spec)));
     }
     Ok(Redeemed::Session(session))
 }

@@ -9,7 +9,7 @@ use shard_proxy_table::step::{Identity, SessionClaims, WantedClaims};
 use super::failure::IssuerError;
 use super::redeem::request_tokens;
 use super::session::{Session, covers};
-use super::tokens::tokens_in;
+use super::tokens::{kept, tokens_in};
 use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::GatewayTable;
@@ -77,6 +77,13 @@ impl Passage<'_> {
         let Some(refresh_token) = tokens.refresh.clone() else {
             return Refreshed::Refused;
         };
+        let Some(peers) = worker
+            .policies
+            .limits
+            .peers(&self.connection.gateway.key, worker.config.shard)
+        else {
+            return Refreshed::Failed;
+        };
         // An issuer that does not rotate repeats the refresh token, so the time belongs to the key.
         let mut key = blake3::Hasher::new_keyed(&login.id);
         let key = key
@@ -99,11 +106,13 @@ impl Passage<'_> {
                 .await
                 .unwrap_or(Refreshed::Failed)
         });
-        let shared =
-            worker
-                .policies
-                .refreshes
-                .share(key, queue.tenant.id.clone(), chain.namespace, call);
+        let shared = worker.policies.refreshes.share(
+            key,
+            peers,
+            queue.tenant.id.clone(),
+            chain.namespace,
+            call,
+        );
         shared.await.unwrap_or_else(|| {
             worker.policies.events.count(Event::RefreshesFull);
             Refreshed::Failed
@@ -214,6 +223,7 @@ impl Refresh {
                 }
             }
         }
+        let tokens = kept(tokens, &login.spec);
         if tokens.bytes() > Tokens::BYTES_MAX
             || claims
                 .as_ref()

@@ -78,15 +78,16 @@ impl Sealer {
         Some(Self(LessSafeKey::new(key)))
     }
 
-    /// Without its tokens.
-    pub(super) fn seal_session(&self, session: &Session) -> Option<String> {
+    /// Without its tokens. A logout also works without the ID token, so that is left out if the result would exceed `bytes_max`.
+    pub(super) fn seal_session(&self, session: &Session, bytes_max: usize) -> Option<String> {
         let SessionClaims { claims, coverage } = &session.claims;
+        let with_id_token = session.id_token.as_ref().and_then(|token| {
+            self.seal(b"session", &json!([claims, coverage, session.until, token]))
+        });
         // Shards below level 4 open only the three fields.
-        let fields = match &session.id_token {
-            None => json!([claims, coverage, session.until]),
-            Some(token) => json!([claims, coverage, session.until, token]),
-        };
-        self.seal(b"session", &fields)
+        with_id_token
+            .filter(|sealed| sealed.len() <= bytes_max)
+            .or_else(|| self.seal(b"session", &json!([claims, coverage, session.until])))
     }
 
     pub(super) fn open_session(&self, text: &[u8]) -> Option<Session> {

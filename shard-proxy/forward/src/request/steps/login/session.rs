@@ -170,9 +170,10 @@ impl PreparedLogin<'_> {
         head: &RequestHead<'_>,
         session: &Session,
     ) -> Result<Vec<String>, Cause> {
+        let bytes_max = self.login.session_cookie_names(head).count() * VALUE_BYTES_MAX;
         let sealed = self
             .sealer
-            .seal_session(session)
+            .seal_session(session, bytes_max)
             .ok_or(Cause::PolicyFailed)?;
         let names = used_cookie_names(self.login, head, sealed.len().div_ceil(VALUE_BYTES_MAX));
         let mut cookies = self.token_cookies(head, session)?;

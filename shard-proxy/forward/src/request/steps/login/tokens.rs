@@ -1,6 +1,7 @@
 //! The responses of an issuer, and the lifetime of access tokens.
 
 use api::ShardId;
+use api_snapshot::config::OidcLogin;
 use bytes::Bytes;
 use serde_json::Value;
 use shard_proxy_table::head::Response;
@@ -21,8 +22,8 @@ pub(super) fn json_of(response: &Response<Bytes>) -> Result<Value, String> {
         .map_err(|_| format!("the response has status {status}, and is not JSON"))
 }
 
-/// Unix time at which a shard renews tokens: after 70% to 95% of their lifetime. Each shard has another time, so that the browser usually
-/// has the new cookies before a second shard would use the same refresh token.
+/// Unix time at which a shard renews tokens: after 70% to 95% of their lifetime. Each shard has another time, so that a refresh token is
+/// seldom used twice also while the shards cannot reach each other.
 pub(super) fn due_at(tokens: &Tokens, shard: ShardId) -> u64 {
     let Some(refresh_token) = &tokens.refresh else {
         return tokens.expires_at;
@@ -55,4 +56,12 @@ pub(super) fn tokens_in(response: &Value) -> Option<Tokens> {
         issued_at: now,
         expires_at: now + seconds.max(SECS_MIN),
     })
+}
+
+/// What a session stores of them. An access token can repeat hundreds of groups, and only a backend would need it.
+pub(super) fn kept(mut tokens: Tokens, login: &OidcLogin) -> Tokens {
+    if !login.forwards_access_token {
+        tokens.access.clear();
+    }
+    tokens
 }
