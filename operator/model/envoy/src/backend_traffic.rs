@@ -238,7 +238,10 @@ fn error_pages(spec: &mut Spec) {
             .is_some_and(|text| text.contains("%RE") || text.contains("%LOCAL"));
         if body.is_null()
             || has_variables
-            || item.has("response.statusCode")
+            || item
+                .peek("response.statusCode")
+                .as_u64()
+                .is_some_and(|status| status < 400)
             || item.has("match.responseHeaders")
             || source.as_deref() == Some("Backend")
         {
@@ -248,7 +251,7 @@ fn error_pages(spec: &mut Spec) {
             item.remark(
                 "",
                 Omitted,
-                "an error page is a constant body for some statuses, and keeps the status",
+                "an error page is a constant body with the status of an error",
             );
             return Vec::new();
         }
@@ -259,6 +262,7 @@ fn error_pages(spec: &mut Spec) {
         let page = json!({
             "from": if source.as_deref() == Some("Local") { "Gateway" } else { "Any" },
             "contentType": item.take("response.contentType"),
+            "statusCode": item.take("response.statusCode"),
             "body": {"inline": body["inline"], "configMapRef": map},
         });
         let statuses = item.each("match.statusCodes", |code| {

@@ -2,6 +2,7 @@
 
 use api::Kind;
 use operator_ingress::Verdict::{Changed, Ignored, Omitted, Refused};
+use operator_ingress::cipher_suite;
 use serde_json::{Value, json};
 
 use crate::backend_traffic::bytes;
@@ -24,6 +25,7 @@ const REMAINDERS: &[Remainder] = &[
     ("headers.host", Ignored, "a final dot of a host is ignored for the match"),
     ("connection.connectionLimit.value", Omitted, "set the budget of the Tenant"),
     ("connection", Ignored, OWN_CONNECTIONS),
+    ("timeout.http.requestReceivedTimeout", Changed, "shards end an upload that stalls, not one that only takes long"),
     ("tcpKeepalive", Ignored, OWN_CONNECTIONS),
     ("http2", Ignored, OWN_CONNECTIONS),
     ("http1", Ignored, "shards always accept HTTP/1.0 and trailers"),
@@ -156,19 +158,6 @@ fn supported_names(spec: &mut Spec, path: &str, rename: fn(&str) -> Option<Strin
     supported
 }
 
-fn cipher_suite(name: &str) -> Option<String> {
-    let (key, cipher) = name.strip_prefix("ECDHE-")?.split_once('-')?;
-    let cipher = match cipher {
-        "AES128-GCM-SHA256" => "AES_128_GCM_SHA256",
-        "AES256-GCM-SHA384" => "AES_256_GCM_SHA384",
-        "CHACHA20-POLY1305" => "CHACHA20_POLY1305_SHA256",
-        _ => return None,
-    };
-    ["RSA", "ECDSA"]
-        .contains(&key)
-        .then(|| format!("TLS_ECDHE_{key}_WITH_{cipher}"))
-}
-
 fn group(name: &str) -> Option<String> {
     let names = [
         ("X25519MLKEM768", "X25519MLKEM768"),
@@ -225,6 +214,13 @@ fn request_headers(spec: &mut Spec) {
         header.take("name");
         header.take("value");
     });
+    let removed = spec.take("headers.earlyRequestHeaders.remove");
+    spec.put(
+        "headers.earlyRequestHeaders",
+        Kind::SecurityPolicy,
+        "removeHeaders",
+        removed,
+    );
     let mode = spec.text("headers.requestID");
     if spec.flag("headers.preserveXRequestID") == Some(true)
         || mode.as_deref() == Some("PreserveOrGenerate")
@@ -264,6 +260,13 @@ fn response_headers(spec: &mut Spec) {
         }
         json!({"name": name, "value": value})
     };
+    let defaults = json!(spec.each("headers.lateResponseHeaders.addIfAbsent", constant));
+    spec.put(
+        "headers.lateResponseHeaders",
+        Kind::TrafficPolicy,
+        "defaultResponseHeaders",
+        defaults,
+    );
     let value = json!({
         "set": spec.each("headers.lateResponseHeaders.set", constant),
         "add": spec.each("headers.lateResponseHeaders.add", constant),

@@ -252,25 +252,30 @@ impl Output {
             self.name_and_add(draft, &draft.source.name);
             let providers =
                 items(&draft.fields["jwt"]["providers"]).map(|provider| &provider["jwks"]);
-            for caller in providers.chain([&draft.fields["oidc"], &draft.fields["extAuth"]]) {
-                if let Some(service) = service(&caller["backendRef"], &draft.namespace)
-                    .filter(|service| service.namespace != *draft.namespace)
-                {
-                    references
-                        .entry((service, &draft.namespace))
-                        .or_insert(&draft.source);
-                }
+            let callers = providers.chain([&draft.fields["oidc"], &draft.fields["extAuth"]]);
+            let services =
+                callers.filter_map(|caller| service(&caller["backendRef"], &draft.namespace));
+            let passwords = &draft.fields["basicAuth"]["secretRef"];
+            let secret = passwords["namespace"]
+                .as_str()
+                .zip(passwords["name"].as_str());
+            let targets = services
+                .chain(secret.map(|(namespace, name)| Kind::Secret.object(namespace, name)));
+            for target in targets.filter(|target| target.namespace != *draft.namespace) {
+                references
+                    .entry((target, &draft.namespace))
+                    .or_insert(&draft.source);
             }
         }
-        for ((service, from), source) in references {
+        for ((target, from), source) in references {
             let spec = json!({
                 "from": [{"group": Kind::SecurityPolicy.info().group, "kind": "SecurityPolicy", "namespace": from}],
-                "to": [{"group": "", "kind": "Service", "name": service.name}],
+                "to": [{"group": "", "kind": target.kind, "name": target.name}],
             });
             let key = self.free_key(
                 Kind::ReferenceGrant,
-                &service.namespace,
-                &format!("{}-for-{from}", service.name),
+                &target.namespace,
+                &format!("{}-for-{from}", target.name),
             );
             let document = document(&key, "v1", json!({"spec": spec}));
             self.conversion.grants.push(Generated {

@@ -22,7 +22,6 @@ const REMAINDERS: &[Remainder] = &[
     ("csrf.shadowFraction", Changed, "all requests are checked"),
     ("extAuth.http.backendSettings", Ignored, OWN_CONNECTIONS),
     ("extAuth.grpc.backendSettings", Ignored, OWN_CONNECTIONS),
-    ("extAuth.statusOnError", Changed, "a failed call gets 503"),
     ("jwt.failOpen", Changed, "an invalid token gets 401"),
     ("jwt.providers.remoteJWKS.backendSettings", Ignored, OWN_CONNECTIONS),
     ("jwt.providers.remoteJWKS.cacheDuration", Ignored, OWN_CACHE),
@@ -83,7 +82,12 @@ pub(crate) fn convert(
         );
     }
     if spec.has("basicAuth") {
-        let value = json!({"secretRef": secret(spec, "basicAuth.users", namespace), "userHeader": spec.take("basicAuth.forwardUsernameHeader")});
+        let other = spec
+            .text("basicAuth.users.namespace")
+            .filter(|other| other != namespace);
+        let mut secret_ref = secret(spec, "basicAuth.users", namespace);
+        secret_ref["namespace"] = json!(other);
+        let value = json!({"secretRef": secret_ref, "userHeader": spec.take("basicAuth.forwardUsernameHeader")});
         spec.put("basicAuth", Kind::SecurityPolicy, "basicAuth", value);
     }
     api_key(spec, namespace);
@@ -192,6 +196,7 @@ fn ext_auth(spec: &mut Spec, context: Context<'_>) {
         "forwardBody": {"maxSize": spec.take("extAuth.bodyToExtAuth.maxRequestBytes")},
         "onFailure": (spec.flag("extAuth.failOpen") == Some(true)).then_some("Allow"),
         "timeout": spec.take("extAuth.timeout"),
+        "failureStatus": spec.take("extAuth.statusOnError"),
     });
     spec.put_also_if_empty("extAuth", Kind::SecurityPolicy, "extAuth", value);
 }

@@ -1,7 +1,7 @@
 //! The backends that a SecurityPolicy calls. A Backend of Envoy Gateway becomes an XBackend.
 
 use api::{GATEWAY_GROUP, Kind};
-use operator_ingress::Verdict::{Changed, Omitted, Refused};
+use operator_ingress::Verdict::{Changed, Refused};
 use operator_ingress::{document, prune};
 use operator_objects::Document;
 use serde_json::{Value, json};
@@ -66,10 +66,11 @@ fn external(
         .find(is_for_backend)
         .map(|policy| &policy.object["spec"]["validation"]);
     let is_local = namespace == policy.namespace;
-    if !is_local
-        && validation.is_some_and(|validation| validation.get("caCertificateRefs").is_some())
+    // An XBackend must be in the namespace of the policy, and could not use the CA there.
+    if let Some(validation) =
+        validation.filter(|validation| !is_local && validation.get("caCertificateRefs").is_some())
     {
-        item.remark("namespace", Omitted, "the calls fail until you copy the CA of its BackendTLSPolicy into the namespace of this policy");
+        return Some(external_service(item, backend, address, validation));
     }
     // Its BackendTLSPolicy can be missing from the input, and the calls have credentials.
     if validation.is_none() && address["port"] == 443 {
@@ -96,4 +97,32 @@ fn external(
     item.objects
         .push(document(&key, "v1alpha1", json!({"spec": spec})));
     Some(json!({"group": key.group, "kind": key.kind, "name": name}))
+}
+
+/// Adds an ExternalName Service and its BackendTLSPolicy to the namespace of a Backend, and returns the reference to it.
+fn external_service(
+    item: &mut Spec,
+    backend: &Document,
+    address: &Value,
+    validation: &Value,
+) -> Value {
+    item.remark(
+        "kind",
+        Changed,
+        "an ExternalName Service, which needs the Helm value operator.externalNames",
+    );
+    let (namespace, name) = (
+        &backend.namespace,
+        format!("backend-{}", backend.name.replace('.', "-")),
+    );
+    let service = json!({"type": "ExternalName", "externalName": address["hostname"], "ports": [{"name": "https", "port": address["port"]}]});
+    let policy = json!({"targetRefs": [{"group": "", "kind": "Service", "name": name}], "validation": validation});
+    for (kind, spec) in [(Kind::Service, service), (Kind::BackendTlsPolicy, policy)] {
+        item.objects.push(document(
+            &kind.object(namespace, &name),
+            "v1",
+            json!({"spec": spec}),
+        ));
+    }
+    json!({"name": name, "namespace": namespace, "port": address["port"]})
 }
