@@ -273,8 +273,13 @@ ingress:
   # Secrets that the Ingresses of all namespaces can use in auth-tls-secret, as NAMESPACE/NAME. Their Gateways can then use them too, so
   # leave private keys out of them.
   clientAuthorities: []
+  # Secrets that the Ingresses of all namespaces can use in auth-secret, as NAMESPACE/NAME.
+  passwordSecrets: []
   # Whether the annotation ssl-passthrough has no effect. Set it if ingress-nginx runs without --enable-ssl-passthrough.
   ignorePassthrough: false
+  # Whether clients get the answers of ingress-nginx also where the defaults of Shardway differ. Without defaultCertificate, the chart
+  # then creates a self-signed one.
+  exact: false
 
 wake:
   # Whether Services can use the annotation shardway.dev/wake. The operator gets the permission to scale Deployments and StatefulSets.

@@ -12,6 +12,15 @@ ingress-nginx/ingress-nginx-controller
 {{- end -}}
 {{- end -}}
 
+{{/* NAMESPACE/NAME, or nothing. */}}
+{{- define "shardway.ingressCertificate" -}}
+{{- if .Values.ingress.defaultCertificate -}}
+{{ .Values.ingress.defaultCertificate }}
+{{- else if .Values.ingress.exact -}}
+{{ .Release.Namespace }}/{{ include "shardway.name" . }}-self-signed
+{{- end -}}
+{{- end -}}
+
 {{/* The variables of the operator. */}}
 {{- define "shardway.ingressEnv" -}}
 - name: SHARDWAY_INGRESS
@@ -38,8 +47,12 @@ ingress-nginx/ingress-nginx-controller
 - name: SHARDWAY_INGRESS_SHARED_HOSTS
   value: {{ quote . }}
 {{- end }}
-{{- with .Values.ingress.defaultCertificate }}
+{{- with include "shardway.ingressCertificate" . }}
 - name: SHARDWAY_INGRESS_DEFAULT_CERTIFICATE
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.ingress.exact }}
+- name: SHARDWAY_INGRESS_EXACT
   value: {{ quote . }}
 {{- end }}
 {{- with .Values.ingress.ignorePassthrough }}
@@ -48,6 +61,10 @@ ingress-nginx/ingress-nginx-controller
 {{- end }}
 {{- with .Values.ingress.clientAuthorities }}
 - name: SHARDWAY_INGRESS_CLIENT_AUTHORITIES
+  value: {{ join "," . | quote }}
+{{- end }}
+{{- with .Values.ingress.passwordSecrets }}
+- name: SHARDWAY_INGRESS_PASSWORD_SECRETS
   value: {{ join "," . | quote }}
 {{- end }}
 {{- with .Values.ingress.authorizers }}

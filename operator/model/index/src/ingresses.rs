@@ -41,7 +41,7 @@ impl Ingresses {
                 | Kind::Namespace
                 | Kind::Tenant,
             ) => true,
-            Some(Kind::Service) => !self.objects.is_empty(),
+            Some(Kind::Service | Kind::Secret) => !self.objects.is_empty(),
             _ => false,
         };
         if is_input && self.rights.is_some() {
@@ -150,7 +150,8 @@ impl Index {
                 .is_some_and(|value| value == "true")
             && gateway.listeners.len() <= HOST_LISTENERS_MAX
             && gateway.allowed_listeners == AllowedNamespaces::None
-            && tls.all(|tls| tls.certificate_refs.len() <= 1);
+            // The second one is the default certificate, while the first one cannot serve the host.
+            && tls.all(|tls| tls.certificate_refs.len() <= 2);
         has_rights.then_some(gateway)
     }
 }

@@ -2,23 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use api::ObjectKey;
-use api::ingress::{ANNOTATION_PREFIX as PREFIX, IGNORE_ANNOTATION as IGNORE};
+use api::ingress::ANNOTATION_PREFIX as PREFIX;
+use api_snapshot::Level;
 use serde_json::Value;
 
+use crate::Options;
 use crate::catalogue::{self, Scope, Support};
-use crate::finding::{Finding, Findings, Verdict};
+use crate::config::{Config, Defaults};
+use crate::finding::{Findings, Verdict, finding_for_loss};
 use crate::ingress::Ingress;
 use crate::values::{self, Parsed};
 
-/// For the name of an annotation: the key of the ConfigMap that has its default, and the value.
-pub(crate) type Defaults = BTreeMap<&'static str, (&'static str, String)>;
+pub(crate) const NEEDS_LEVEL: &str =
+    "needs format level 4; ask the platform team to finish the upgrade";
 
 pub(crate) struct Annotations<'a> {
     ingress: &'a Ingress<'a>,
     own: BTreeMap<&'a str, &'a str>,
     defaults: &'a Defaults,
     findings: &'a mut Findings,
+    pub(crate) options: &'a Options,
+    /// The status of its paths if they are refused.
+    pub(crate) refusal_status: u32,
     /// What must answer 500 because of the losses so far.
     pub(crate) refused: Scope,
 }
@@ -27,14 +32,17 @@ impl<'a> Annotations<'a> {
     /// Gives each annotation the finding that the catalogue has for it.
     pub(crate) fn new(
         ingress: &'a Ingress<'a>,
-        defaults: &'a Defaults,
+        config: &'a Config,
+        options: &'a Options,
         findings: &'a mut Findings,
     ) -> Self {
         let mut annotations = Self {
             ingress,
             own: BTreeMap::new(),
-            defaults,
+            defaults: &config.defaults,
             findings,
+            options,
+            refusal_status: if options.is_exact() { 503 } else { 500 },
             refused: Scope::Nothing,
         };
         let all = &ingress.metadata["annotations"];
@@ -50,8 +58,38 @@ impl<'a> Annotations<'a> {
             annotations.report("metadata.annotations", Verdict::Refused, message);
             annotations.refused = Scope::Host;
         }
-        for (key, value) in all.as_object().into_iter().flatten() {
+        let all = all.as_object().into_iter().flatten();
+        let mut own = all
+            .clone()
+            .filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value.as_str()?)));
+        // The platform has forbidden the word, so the owner of the Ingress cannot accept the loss.
+        if let Some((name, word)) = own.find_map(|(name, text)| {
+            Some((
+                name,
+                config
+                    .forbidden_words
+                    .iter()
+                    .find(|word| text.contains(*word))?,
+            ))
+        }) {
+            annotations.refusal_status = if options.is_exact() { 404 } else { 500 };
+            let message = format!(
+                "annotation-value-word-blocklist of the ConfigMap forbids {word:?}; remove it. No annotation has an effect, and the paths answer {}",
+                annotations.refusal_status
+            );
+            annotations.report(name, Verdict::Refused, &message);
+            annotations.refused = annotations.refused.max(Scope::Paths);
+            return annotations;
+        }
+        for (key, value) in all {
             match key.strip_prefix(PREFIX) {
+                Some(name)
+                    if name.ends_with("-snippet")
+                        && config.forbids_snippets
+                        && options.is_exact() =>
+                {
+                    annotations.report(name, Verdict::Omitted, "it has no effect, as in ingress-nginx: the ConfigMap has allow-snippet-annotations: false");
+                }
                 Some(name) => annotations.classify(name, value),
                 None => annotations.note_other_tool(key),
             }
@@ -80,13 +118,17 @@ impl<'a> Annotations<'a> {
             _ => return self.lose(name, "the value must be a string; put it in quotes"),
         };
         match support {
-            _ if catalogue::is_behaviour_of_shards(name, text) => {
-                self.report(name, Verdict::Equal, "shards do this by themselves");
-            }
             Support::Missing
                 if ["", "off"].contains(&text) || values::boolean(text) == Ok(false) =>
             {
                 self.report(name, Verdict::Ignored, "it is switched off");
+            }
+            Support::Missing if name.starts_with("proxy-ssl-") && !self.encrypts() => {
+                self.report(
+                    name,
+                    Verdict::Ignored,
+                    "as in ingress-nginx, it needs a backend-protocol with TLS",
+                );
             }
             Support::Missing => self.lose(name, note),
             Support::Unneeded => self.report(name, Verdict::Ignored, note),
@@ -94,6 +136,15 @@ impl<'a> Annotations<'a> {
             Support::Equal => self.report(name, Verdict::Equal, note),
         }
         self.own.insert(name, text);
+    }
+
+    fn encrypts(&self) -> bool {
+        let protocol =
+            self.ingress.metadata["annotations"][format!("{PREFIX}backend-protocol")].as_str();
+        !matches!(
+            &*protocol.unwrap_or_default().trim().to_ascii_uppercase(),
+            "" | "HTTP" | "GRPC"
+        )
     }
 
     fn note_other_tool(&mut self, key: &str) {
@@ -168,15 +219,45 @@ impl<'a> Annotations<'a> {
         parse(text).inspect_err(lose).ok()
     }
 
+    /// As [`Annotations::value`], for an annotation that only format level 4 can express.
+    pub(crate) fn value_at_level_4<T>(
+        &mut self,
+        name: &str,
+        parse: impl Fn(&str) -> Parsed<T>,
+    ) -> Option<T> {
+        let value = self.value(name, parse)?;
+        self.require_level_4(name).then_some(value)
+    }
+
+    /// Loses the annotation below format level 4. Returns whether it applies.
+    pub(crate) fn require_level_4(&mut self, name: &str) -> bool {
+        if self.options.level < Level::ACTIONS {
+            self.lose(name, &format!("it {NEEDS_LEVEL}"));
+        }
+        self.options.level >= Level::ACTIONS
+    }
+
     pub(crate) fn is_true(&mut self, name: &str) -> bool {
         self.value(name, values::boolean).unwrap_or(false)
     }
 
     /// Reports that an annotation, or a part of it, has no effect.
     pub(crate) fn lose(&mut self, name: &str, cause: &str) {
-        self.refused = self
-            .refused
-            .max(lose(self.ingress, name, cause, self.findings));
+        let scope = catalogue::scope(name);
+        let status = if scope == Scope::Paths {
+            self.refusal_status
+        } else {
+            500
+        };
+        let (finding, refused) = finding_for_loss(
+            &self.ingress.key,
+            self.ingress.metadata,
+            name,
+            (scope, status),
+            cause,
+        );
+        self.findings.insert(finding);
+        self.refused = self.refused.max(refused);
     }
 
     pub(crate) fn report(&mut self, field: &str, verdict: Verdict, message: &str) {
@@ -192,38 +273,8 @@ pub(crate) fn lose(
     cause: &str,
     findings: &mut Findings,
 ) -> Scope {
-    let scope = catalogue::find(name).map_or(Scope::Paths, |(_, scope, _)| scope);
+    let scope = (catalogue::scope(name), 500);
     let (finding, refused) = finding_for_loss(&ingress.key, ingress.metadata, name, scope, cause);
     findings.insert(finding);
     refused
-}
-
-/// The finding for the loss of a setting that protects `scope`, and what must answer 500.
-pub(crate) fn finding_for_loss(
-    object: &ObjectKey,
-    metadata: &Value,
-    name: &str,
-    scope: Scope,
-    cause: &str,
-) -> (Finding, Scope) {
-    let finding = |verdict, message: &str| Finding::new(object, name, verdict, message);
-    let mut accepted = metadata["annotations"][IGNORE]
-        .as_str()
-        .unwrap_or_default()
-        .split(',');
-    if accepted.any(|one| one.trim().trim_start_matches(PREFIX) == name) {
-        return (
-            finding(Verdict::Ignored, &format!("the loss is accepted: {cause}")),
-            Scope::Nothing,
-        );
-    }
-    let part = match scope {
-        Scope::Nothing => return (finding(Verdict::Omitted, cause), scope),
-        Scope::Paths => "paths",
-        Scope::Host => "hosts",
-    };
-    let message = format!(
-        "{cause}. The {part} answer 500; to accept the loss, add {name} to the annotation {IGNORE}"
-    );
-    (finding(Verdict::Refused, &message), scope)
 }

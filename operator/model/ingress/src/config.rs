@@ -1,28 +1,33 @@
 //! The ConfigMap of the ingress-nginx controller.
 
+mod compression;
+mod connections;
+
 use std::collections::BTreeMap;
 
 use api::{Kind, ObjectKey};
-use api_snapshot::Level;
 use operator_objects::Document;
 use serde_json::{Value, json};
 
-use crate::annotations::{Defaults, finding_for_loss};
-use crate::catalogue::Scope;
-use crate::finding::{Finding, Findings, Verdict};
-use crate::reply::Reply;
-use crate::snippet::{Block, Condition, Snippet};
+pub(crate) use self::compression::Compression;
+pub use self::connections::cipher_suite;
+use crate::catalogue::{Scope, Support};
+use crate::finding::{Finding, Findings, Verdict, finding_for_loss};
+use crate::snippet::{Block, Cases, Content, HeaderLine, Snippet, Source, Split, Variables};
 use crate::values::{self, Parsed, boolean, number};
+
+/// For the name of an annotation: the key of the ConfigMap that has its default, and the value.
+pub(crate) type Defaults = BTreeMap<&'static str, (&'static str, String)>;
 
 /// Keys that are the default of the annotation with the same name, without `global-`.
 const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout ssl-redirect force-ssl-redirect upstream-hash-by \
     whitelist-source-range denylist-source-range global-auth-url global-auth-method global-auth-signin global-auth-signin-redirect-param \
-    global-auth-response-headers";
+    global-auth-response-headers global-auth-cache-key global-auth-cache-duration global-auth-request-redirect";
 /// Keys without a translation that can restrict access.
 const RESTRICTIONS: &str = "enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
-const VISIBLE: &str = "custom-http-errors brotli-types compute-full-forwarded-for ssl-ciphers limit-rate proxy-add-original-uri-header \
-    proxy-next-upstream retry-non-idempotent service-upstream gzip-types limit-req-status-code";
+const VISIBLE: &str = "custom-http-errors compute-full-forwarded-for limit-rate proxy-add-original-uri-header proxy-next-upstream \
+    retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp";
 pub(crate) const ACME: &str = "/.well-known/acme-challenge";
 /// The label that the chart of ingress-nginx puts on its objects.
 pub const CONTROLLER_LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
@@ -56,6 +61,7 @@ fn header_map(text: &str) -> Parsed<ObjectKey> {
 }
 
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools)] // each is a key
 pub(crate) struct Config {
     pub(crate) defaults: Defaults,
     /// Whether a lost restriction makes all hosts answer 500.
@@ -66,13 +72,21 @@ pub(crate) struct Config {
     /// The starts of paths that are not redirected to HTTPS.
     pub(crate) without_redirect: Vec<String>,
     /// The starts of paths without authentication.
-    pub(crate) without_authentication: Vec<String>,
-    pub(crate) hidden_headers: Vec<String>,
+    without_authentication: Vec<String>,
+    /// A key whose restriction is lost below format level 4.
+    pub(crate) key_with_actions: Option<&'static str>,
     /// Whether `X-Forwarded-Proto` tells the scheme.
     pub(crate) trusts_scheme: bool,
-    has_gzip: bool,
-    has_brotli: bool,
-    compressed_bytes_min: u32,
+    /// Whether the destination port 443 in a PROXY header means HTTPS.
+    pub(crate) has_proxy_protocol: bool,
+    pub(crate) compression: Compression,
+    /// An Ingress with one of them in an annotation is refused.
+    pub(crate) forbidden_words: Vec<String>,
+    pub(crate) forbids_snippets: bool,
+    /// The names that `custom-headers` can set.
+    pub(crate) allowed_headers: Vec<String>,
+    /// The status of a request above a limit, if the ConfigMap sets one.
+    pub(crate) limit_status: Option<u32>,
     /// The fields of each ClientPolicy.
     pub(crate) client_policy: Value,
     /// `ingressNginx` of each ClientPolicy.
@@ -86,17 +100,10 @@ pub(crate) struct Config {
 }
 
 impl Config {
-    /// `compression` of each TrafficPolicy. A policy above the level would lose its limits too.
-    pub(crate) fn compression(&self, level: Level) -> Value {
-        let has_brotli = self.has_brotli && level >= Level::POLICY_OPTIONS;
-        let types = [
-            has_brotli.then_some("Brotli"),
-            self.has_gzip.then_some("Gzip"),
-        ];
-        json!(
-            (has_brotli || self.has_gzip)
-                .then(|| json!({"types": types, "minSize": self.compressed_bytes_min}))
-        )
+    pub(crate) fn skips_authentication(&self, path: &str) -> bool {
+        self.without_authentication
+            .iter()
+            .any(|start| path.starts_with(start))
     }
 
     /// Without a ConfigMap, the defaults of ingress-nginx apply. `others` contain its [`header_maps`].
@@ -122,21 +129,27 @@ impl Config {
             config_map,
             findings,
             is_refused: false,
+            key_with_actions: None,
         };
         let trusts_scheme = keys.restriction("use-forwarded-headers", boolean) == Some(true);
-        let min_size = keys.setting("gzip-min-length", number).unwrap_or(256);
-        let has_gzip = keys.setting("use-gzip", boolean) == Some(true);
+        let has_proxy_protocol = keys.restriction("use-proxy-protocol", boolean) == Some(true);
         let has_real_ip = keys.restriction("enable-real-ip", boolean) == Some(true);
         let allows_underscores =
             keys.setting("enable-underscores-in-headers", boolean) == Some(true);
-        let (mut http, mut location) = (
-            keys.http_block(),
-            keys.snippet("location-snippet", Block::Location),
+        let mut http = keys.http_block(trusts_scheme);
+        let server = keys.snippet("server-snippet", Block::Server, &http.variables);
+        let mut location = keys.snippet("location-snippet", Block::Location, &server.variables);
+        let hidden = keys.setting("hide-headers", |text| values::list(text, values::token));
+        http.response.extend(
+            hidden
+                .iter()
+                .flatten()
+                .map(|name| HeaderLine::constant(Source::Hide, name, "")),
         );
-        keys.headers("add-headers", others, |name, value| {
+        keys.headers("add-headers", Scope::Nothing, others, |name, value| {
             http.set_response_header(name, value)
         });
-        keys.headers("proxy-set-headers", others, |name, value| {
+        keys.headers("proxy-set-headers", Scope::Host, others, |name, value| {
             location.set_request_header(name, value)
         });
         Self {
@@ -144,7 +157,7 @@ impl Config {
             blocked: keys
                 .restriction("block-cidrs", values::ranges)
                 .unwrap_or_default(),
-            server: keys.snippet("server-snippet", Block::Server),
+            server,
             http,
             location,
             defaults: keys.defaults(),
@@ -154,14 +167,15 @@ impl Config {
                 .unwrap_or(308),
             without_redirect: keys.paths("no-tls-redirect-locations"),
             without_authentication: keys.paths("no-auth-locations"),
-            hidden_headers: keys
-                .setting("hide-headers", |text| values::list(text, values::token))
-                .unwrap_or_default(),
+            key_with_actions: keys.key_with_actions,
             trusts_scheme,
-            has_gzip,
-            has_brotli: keys.setting("enable-brotli", boolean) == Some(true),
-            compressed_bytes_min: min_size,
-            client_policy: keys.client_policy(trusts_scheme, has_real_ip),
+            has_proxy_protocol,
+            compression: Compression::read(&mut keys),
+            forbidden_words: keys.list("annotation-value-word-blocklist"),
+            forbids_snippets: keys.forbids_snippets(),
+            allowed_headers: keys.list("global-allowed-response-headers"),
+            limit_status: keys.limit_status(),
+            client_policy: keys.client_policy(trusts_scheme, has_real_ip, has_proxy_protocol),
             is_refused: keys.report_unread(),
         }
     }
@@ -172,53 +186,91 @@ struct Keys<'a> {
     config_map: Option<&'a Document>,
     findings: &'a mut Findings,
     is_refused: bool,
+    key_with_actions: Option<&'static str>,
 }
 
 impl Keys<'_> {
     fn defaults(&mut self) -> Defaults {
         let defaults = DEFAULTS.split(' ').filter_map(|key| {
             let value = self.setting(key, |text| Ok(text.to_owned()))?;
-            Some((key.trim_start_matches("global-"), (key, value)))
+            let annotation = key.trim_start_matches("global-");
+            if let Some((Support::Changed, _, difference)) = crate::catalogue::find(annotation) {
+                self.report(key, Verdict::Changed, difference);
+            }
+            Some((annotation, (key, value)))
         });
         defaults.collect()
     }
 
-    fn http_block(&mut self) -> Snippet {
-        self.restriction("http-snippet", Snippet::check_definitions);
-        let mut block = Snippet::default();
+    fn http_block(&mut self, trusts_scheme: bool) -> Snippet {
+        let mut block = self.snippet("http-snippet", Block::Http, &Variables::new(trusts_scheme));
         for (key, header) in [
             ("block-user-agents", "user-agent"),
             ("block-referers", "referer"),
         ] {
-            let condition = self.restriction(key, |text| Condition::of_map(header, text));
-            block.conditions.extend(
-                condition.map(|condition| (condition, Snippet::replying(Reply::text(403, None)))),
-            );
+            let blocked = |text: &str| {
+                Cases::always(Content::Body(None)).within(&Split::by_any_key(header, text)?.yes)
+            };
+            if let Some(requests) = self.restriction(key, blocked) {
+                block.answer(403, &requests, false);
+                self.needs_actions(key);
+            }
         }
         block
     }
 
-    fn snippet(&mut self, key: &str, within: Block) -> Snippet {
-        let snippet = self
-            .restriction(key, |text| Snippet::parse(text, within))
-            .unwrap_or_default();
+    fn snippet(&mut self, key: &'static str, within: Block, variables: &Variables) -> Snippet {
+        let snippet = self.restriction(key, |text| Snippet::parse(text, within, variables));
+        let snippet = snippet.unwrap_or_else(|| Snippet::new(variables));
         for cause in &snippet.losses {
             self.lose(key, Scope::Host, cause);
+        }
+        if let Some(message) = snippet.omitted() {
+            self.lose(key, Scope::Nothing, &message);
         }
         if snippet.reply.is_some()
             || snippet.user_header.is_some()
             || snippet.server_name.is_some()
-            || !snippet.input.is_empty()
+            || !snippet.rewrites.is_empty()
+            || snippet
+                .request
+                .iter()
+                .any(|line| line.source == Source::Input)
+            || snippet
+                .request
+                .iter()
+                .chain(&snippet.response)
+                .any(|line| line.of_authorizer().next().is_some())
         {
-            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, $remote_user, proxy_ssl_name or input headers");
+            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, a rewrite with break, $remote_user, auth_request_set, proxy_ssl_name or input headers");
+        }
+        if snippet.needs_actions() {
+            self.needs_actions(key);
         }
         snippet
+    }
+
+    fn needs_actions(&mut self, key: &'static str) {
+        let scope = self.config_map.map(|map| {
+            finding_for_loss(
+                &map.key(),
+                &map.object["metadata"],
+                key,
+                (Scope::Host, 500),
+                "",
+            )
+            .1
+        });
+        if scope == Some(Scope::Host) {
+            self.key_with_actions = Some(key);
+        }
     }
 
     /// Passes on each header in the ConfigMap that a key names.
     fn headers(
         &mut self,
         key: &str,
+        if_missing: Scope,
         others: &[Document],
         mut set: impl FnMut(&str, &str) -> Parsed<()>,
     ) {
@@ -229,7 +281,7 @@ impl Keys<'_> {
                 .find(|other| other.name == *wanted.name && other.key() == wanted);
             found.ok_or_else(|| format!("{wanted} is missing; add it"))
         };
-        let map = self.restriction(key, find);
+        let map = self.take(key, if_missing, find);
         for (name, value) in map
             .and_then(|map| map.object["data"].as_object())
             .into_iter()
@@ -239,6 +291,37 @@ impl Keys<'_> {
                 self.lose(key, Scope::Nothing, &format!("{name}: {error}"));
             }
         }
+    }
+
+    fn list(&mut self, key: &str) -> Vec<String> {
+        self.setting(key, |text| values::list(text, |item| Ok(item.to_owned())))
+            .unwrap_or_default()
+    }
+
+    fn forbids_snippets(&mut self) -> bool {
+        const KEY: &str = "allow-snippet-annotations";
+        let is_off = self
+            .unread
+            .get(KEY)
+            .is_some_and(|text| boolean(text) == Ok(false));
+        if is_off {
+            self.unread.remove(KEY);
+            self.report(
+                KEY,
+                Verdict::Changed,
+                "snippets are converted nevertheless, unless ingress.exact is set",
+            );
+        }
+        is_off
+    }
+
+    fn limit_status(&mut self) -> Option<u32> {
+        let statuses = ["limit-req-status-code", "limit-conn-status-code"].map(|key| {
+            let status = self.setting(key, |text| number(&values::checked(text, (400..600).contains(&number(text)?), "a status from 400 to 599")?))?;
+            self.report(key, Verdict::Changed, "both kinds of limits get one status, and only with ingress.exact; otherwise it is 429");
+            Some(status)
+        });
+        statuses.into_iter().flatten().next()
     }
 
     fn hsts(&mut self) -> Option<String> {
@@ -262,36 +345,6 @@ impl Keys<'_> {
         }
     }
 
-    fn client_policy(&mut self, trusts_scheme: bool, has_real_ip: bool) -> Value {
-        let mut policy = json!({"headers": {"realIP": true, "requestID": true}});
-        let proxies = self.restriction("proxy-real-ip-cidr", values::ranges);
-        let has_proxies = proxies.is_some();
-        let proxies = proxies.unwrap_or_else(|| vec!["0.0.0.0/0".into()]);
-        let header = self.restriction("forwarded-for-header", values::token);
-        let has_proxy_protocol = self.restriction("use-proxy-protocol", boolean) == Some(true);
-        if has_proxy_protocol {
-            policy["proxyProtocol"] = json!({"mode": "Required", "trustedCIDRs": proxies});
-            let message = "on a shared address, move proxyProtocol to a ClientPolicy for the Gateway `shared`";
-            self.report("use-proxy-protocol", Verdict::Changed, message);
-        }
-        if trusts_scheme || (has_real_ip && !has_proxy_protocol) {
-            policy["clientIP"] =
-                match header.filter(|name| !name.eq_ignore_ascii_case("x-forwarded-for")) {
-                    Some(name) => json!({"from": "Header", "name": name, "trustedCIDRs": proxies}),
-                    None => json!({"from": "XForwardedFor", "trustedCIDRs": proxies}),
-                };
-            if !has_proxies {
-                let message = "it is not set, so each client can choose its address, as with ingress-nginx; list your load balancers";
-                self.report("proxy-real-ip-cidr", Verdict::Changed, message);
-            }
-        }
-        let versions = self.setting("ssl-protocols", values::literal);
-        if versions.is_some_and(|versions| versions == "TLSv1.3") {
-            policy["tls"] = json!({"minVersion": "1.3"});
-        }
-        policy
-    }
-
     /// Returns whether any restriction is lost.
     fn report_unread(mut self) -> bool {
         for (key, text) in std::mem::take(&mut self.unread) {
@@ -301,8 +354,6 @@ impl Keys<'_> {
                 self.lose(key, Scope::Host, "it is not translated");
             } else if is_in(VISIBLE) {
                 self.lose(key, Scope::Nothing, "it is not translated");
-            } else if key == "allow-snippet-annotations" && !is_on {
-                self.report(key, Verdict::Changed, "snippets are converted nevertheless");
             } else {
                 self.report(key, Verdict::Ignored, "it is not read");
             }
@@ -328,8 +379,13 @@ impl Keys<'_> {
 
     fn lose(&mut self, key: &str, scope: Scope, cause: &str) {
         if let Some(map) = self.config_map {
-            let (finding, refused) =
-                finding_for_loss(&map.key(), &map.object["metadata"], key, scope, cause);
+            let (finding, refused) = finding_for_loss(
+                &map.key(),
+                &map.object["metadata"],
+                key,
+                (scope, 500),
+                cause,
+            );
             self.findings.insert(finding);
             self.is_refused |= refused != Scope::Nothing;
         }

@@ -3,7 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
+use api::ingress::{ANNOTATION_PREFIX as PREFIX, IGNORE_ANNOTATION as IGNORE};
 use serde::Serialize;
+use serde_json::Value;
+
+use crate::catalogue::Scope;
 
 /// What happens to a field, from the best case to the worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -68,6 +72,36 @@ impl Finding {
 }
 
 pub(crate) type Findings = BTreeSet<Finding>;
+
+/// The finding for the loss of a setting that protects `scope`, and what must be refused with `status`.
+pub(crate) fn finding_for_loss(
+    object: &ObjectKey,
+    metadata: &Value,
+    name: &str,
+    (scope, status): (Scope, u32),
+    cause: &str,
+) -> (Finding, Scope) {
+    let finding = |verdict, message: &str| Finding::new(object, name, verdict, message);
+    let mut accepted = metadata["annotations"][IGNORE]
+        .as_str()
+        .unwrap_or_default()
+        .split(',');
+    if accepted.any(|one| one.trim().trim_start_matches(PREFIX) == name) {
+        return (
+            finding(Verdict::Ignored, &format!("the loss is accepted: {cause}")),
+            Scope::Nothing,
+        );
+    }
+    let part = match scope {
+        Scope::Nothing => return (finding(Verdict::Omitted, cause), scope),
+        Scope::Paths => "paths",
+        Scope::Host => "hosts",
+    };
+    let message = format!(
+        "{cause}. The {part} answer {status}; to accept the loss, add {name} to the annotation {IGNORE}"
+    );
+    (finding(Verdict::Refused, &message), scope)
+}
 
 /// Removes the findings that say that a field works, if a later step has a worse verdict for that field.
 pub(crate) fn without_outdated(mut findings: Findings) -> Findings {

@@ -25,10 +25,6 @@ impl HeaderChanges {
         self.0.insert(name.to_ascii_lowercase(), change);
     }
 
-    pub(crate) fn remove(&mut self, name: &str) {
-        self.set(name, "");
-    }
-
     pub(crate) fn add(&mut self, name: &str, value: &str) {
         let name = name.to_ascii_lowercase();
         let change = match self.0.remove(&name) {
@@ -42,34 +38,6 @@ impl HeaderChanges {
 
     pub(crate) fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// Applies `later` after these changes.
-    pub(crate) fn extend(&mut self, later: &Self) {
-        for (name, change) in &later.0 {
-            match change {
-                Change::Set(value) => self.set(name, value),
-                Change::Add(value) => self.add(name, value),
-                Change::Remove => self.remove(name),
-            }
-        }
-    }
-
-    /// The changes that turn the result of `earlier` into that of these changes. `added` has the values that `earlier` does not add.
-    pub(crate) fn after(&self, earlier: &Self, added: &Self) -> Self {
-        let different = self
-            .0
-            .iter()
-            .filter(|(name, change)| earlier.0.get(*name) != Some(change));
-        let changes = different.filter_map(|(name, change)| match change {
-            Change::Add(_) => Some((name.clone(), added.0.get(name)?.clone())),
-            _ => Some((name.clone(), change.clone())),
-        });
-        Self(changes.collect())
     }
 
     /// An `HTTPHeaderFilter`; `None` without changes.

@@ -7,17 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
 use api_snapshot::Level;
-use serde_json::Value;
 
+pub(crate) use self::authorizer::AuthorizerBackend;
 pub(crate) use self::locations::{Forward, Location, Target};
 use crate::Options;
-use crate::annotations::lose;
+use crate::annotations::{NEEDS_LEVEL, lose};
 use crate::catalogue::Scope;
 use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
-use crate::settings::Annotated;
-use crate::snippet::{Condition, Snippet};
+use crate::settings::{Annotated, ClientValidation};
+use crate::snippet::Snippet;
 
 const OTHER_CERTIFICATES_MAX: usize = 15;
 
@@ -49,15 +49,17 @@ pub(crate) struct Host<'a> {
     /// Whether an Ingress has `spec.tls`. ingress-nginx then redirects to HTTPS, also without a certificate.
     pub(crate) wants_tls: bool,
     pub(crate) certificate: Option<SecretKey<'a>>,
+    /// The default certificate, while the listed Secret is missing or for other names.
+    fallback: Option<SecretKey<'a>>,
     /// If no entry of `spec.tls` lists the host: further Secrets, among which a shard chooses by the names in their certificates.
     other_certificates: Vec<SecretKey<'a>>,
-    pub(crate) client_authority: Option<SecretKey<'a>>,
+    pub(crate) client_validation: Option<&'a ClientValidation>,
     pub(crate) snippet: Option<(&'a Annotated<'a>, &'a Snippet)>,
     pub(crate) locations: Vec<Location<'a>>,
     /// Whether TLS ends at the backend of the only location.
     pub(crate) is_passthrough: bool,
-    /// For each Ingress with `auth-url`, the backendRef of its authorizer.
-    pub(crate) authorizers: BTreeMap<&'a ObjectKey, Value>,
+    /// For each Ingress with `auth-url`, its authorizer.
+    pub(crate) authorizers: BTreeMap<&'a ObjectKey, AuthorizerBackend>,
 }
 
 /// `ingresses` are in the order of their seniority.
@@ -93,14 +95,24 @@ pub(crate) fn gather<'a>(
             .filter(|(namespace, _)| options.shared_hosts || *namespace == mains[0].namespace());
         let mut host = Host::new(name, mains, of_wildcard, options, findings);
         host.claim_other_names(&mut taken_names, findings);
-        let is_refused =
-            config.is_refused || host.ingresses.iter().any(|one| one.refused == Scope::Host);
+        let lost_key = config.key_with_actions.filter(|_| !host.can_have_actions());
+        if let Some(key) = lost_key {
+            let message = format!("{key} of the ConfigMap {NEEDS_LEVEL}. The host answers 500");
+            findings.insert(
+                host.owner()
+                    .ingress
+                    .finding("spec.rules", Verdict::Refused, &message),
+            );
+        }
+        let is_refused = config.is_refused
+            || lost_key.is_some()
+            || host.ingresses.iter().any(|one| one.refused == Scope::Host);
         host.locations = match is_refused {
             true => locations::of_refused_host(&host),
             false => locations::of_host(&host, config, &canaries, findings),
         };
         host.decide_passthrough(config, findings);
-        host.decide_grpc_route(config);
+        host.decide_grpc_route();
         host.report_differences(config, findings);
         hosts.push(host);
     }
@@ -170,10 +182,7 @@ impl<'a> Host<'a> {
             .default_certificate
             .as_ref()
             .map(|(namespace, name)| (namespace.as_str(), name.as_str()));
-        let authority = |one: &'a Annotated<'a>| {
-            let (namespace, name) = one.host.client_authority.as_ref()?;
-            Some((namespace.as_str(), name.as_str()))
-        };
+        let validation = |one: &'a Annotated<'a>| one.host.client_validation.as_ref();
         let listed = listed_secret(&ingresses, name);
         let unlisted = ingresses.iter().filter(|one| {
             listed.is_none() || one.ingress.listed_secret(name) == listed.map(|(_, name)| name)
@@ -184,6 +193,19 @@ impl<'a> Host<'a> {
                 .map(|secret| (one.namespace(), secret))
         });
         let mut candidates = BTreeSet::from_iter(candidates);
+        // The listed Secret stays in the listener, so that its problem is reported and its repair is noticed.
+        let lacks_it = |one: &&Annotated<'_>| {
+            let own = one
+                .ingress
+                .listed_secret(name)
+                .map(|secret| (one.namespace(), secret));
+            own == listed
+                && one
+                    .hosts_without_certificate
+                    .iter()
+                    .any(|host| host == name)
+        };
+        let fallback = default.filter(|_| ingresses.iter().any(lacks_it));
         let certificate = listed
             .or(default)
             .or(of_wildcard)
@@ -191,6 +213,7 @@ impl<'a> Host<'a> {
         candidates.retain(|other| Some(*other) != certificate);
         Self {
             options,
+            fallback,
             other_certificates: candidates
                 .into_iter()
                 .take(OTHER_CERTIFICATES_MAX)
@@ -201,8 +224,8 @@ impl<'a> Host<'a> {
             redirected_name: None,
             wants_tls: ingresses.iter().any(|one| one.ingress.has_tls()),
             certificate,
-            client_authority: oldest_setting(&ingresses, "auth-tls-secret", authority, findings)
-                .map(|(_, secret)| secret),
+            client_validation: oldest_setting(&ingresses, "auth-tls-secret", validation, findings)
+                .map(|(_, validation)| validation),
             snippet: oldest_setting(
                 &ingresses,
                 "server-snippet",
@@ -244,10 +267,20 @@ impl<'a> Host<'a> {
             .iter()
             .copied()
             .filter(|other| Some(*other) != first);
-        first.into_iter().chain(others).collect()
+        let fallback = self.fallback.filter(|fallback| Some(*fallback) != first);
+        fallback.into_iter().chain(first).chain(others).collect()
     }
 
-    /// Whether shards set the request headers of ingress-nginx, and can leave headers out of errors.
+    /// Whether a request at port 80 can have used HTTPS up to a load balancer.
+    pub(crate) fn can_be_offloaded(&self, config: &Config) -> bool {
+        config.trusts_scheme || config.has_proxy_protocol && self.has_nginx_headers()
+    }
+
+    pub(crate) fn can_have_actions(&self) -> bool {
+        self.options.level >= Level::ACTIONS
+    }
+
+    /// Whether shards set the request headers of ingress-nginx.
     pub(crate) fn has_nginx_headers(&self) -> bool {
         self.options.level >= Level::NGINX_HEADERS
     }
@@ -257,42 +290,31 @@ impl<'a> Host<'a> {
         self.options.level >= Level::CONNECTION_OPTIONS
     }
 
-    /// A GRPCRoute takes all calls, so the restrictions of another location or of a condition would not apply to them.
-    fn decide_grpc_route(&mut self, config: &'a Config) {
+    /// A GRPCRoute takes all calls, so the restrictions of another location would not apply to them.
+    fn decide_grpc_route(&mut self) {
         let takes_all = self.only_location().is_some_and(|only| {
             let settings = &only.source.paths;
             let is_unchanged = only
                 .forward()
                 .is_some_and(|forward| forward.rewrite.is_none())
                 && settings.upstream_host.is_none();
-            settings.is_grpc
-                && only.pattern == Pattern::root()
-                && is_unchanged
-                && self.conditions(config, only).next().is_none()
+            settings.is_grpc && only.pattern == Pattern::root() && is_unchanged
         });
         for location in &mut self.locations {
             location.has_grpc_route = takes_all && !location.is_challenge();
         }
     }
 
-    /// The blocks `if` for the requests of a location, in the order of nginx.
-    pub(crate) fn conditions(
+    /// The snippets of its block `server`. The checks of client certificates come first.
+    pub(crate) fn server_snippets(
         &self,
         config: &'a Config,
-        location: &Location<'a>,
-    ) -> impl Iterator<Item = &'a (Condition, Snippet)> + use<'a> {
-        let of_server = [
-            Some(&config.http),
-            Some(&config.server),
-            self.snippet.map(|(_, snippet)| snippet),
-        ];
-        let of_location = [&location.source.paths.snippet, &config.location]
-            .map(|snippet| location.path.map(|_| snippet));
-        of_server
+    ) -> impl Iterator<Item = &'a Snippet> + use<'a> {
+        let checks = self.client_validation.map(|validation| &validation.checks);
+        checks
             .into_iter()
-            .chain(of_location)
-            .flatten()
-            .flat_map(|snippet| &snippet.conditions)
+            .chain([&config.server])
+            .chain(self.snippet.map(|(_, snippet)| snippet))
     }
 
     fn claim_other_names(&mut self, taken: &mut BTreeSet<String>, findings: &mut Findings) {
@@ -338,7 +360,7 @@ impl<'a> Host<'a> {
             location.pattern == Pattern::root()
                 && location.forward().is_some()
                 && !location.source.paths.security.restricts()
-                && location.source.paths.snippet.conditions.is_empty()
+                && location.source.paths.snippet.answers.is_empty()
         };
         // The snippet of the ConfigMap is for all hosts, so it does not show that this one depends on it.
         let mut own = self.locations.iter().filter(|location| {
@@ -349,10 +371,10 @@ impl<'a> Host<'a> {
         });
         self.is_passthrough = own.next().is_some_and(is_plain)
             && own.next().is_none()
-            && self.client_authority.is_none()
+            && self.client_validation.is_none()
             && self
                 .snippet
-                .is_none_or(|(_, snippet)| snippet.conditions.is_empty())
+                .is_none_or(|(_, snippet)| snippet.answers.is_empty())
             && !self.name.is_empty();
         let cause = "it needs a named host with only the path / and without restrictions";
         if !self.is_passthrough
@@ -389,7 +411,7 @@ impl<'a> Host<'a> {
                 &format!("the * of {} also matches several labels", self.name),
             );
         }
-        if self.locations.is_empty() {
+        if self.locations.is_empty() && !self.name.is_empty() {
             report(
                 "spec.rules",
                 Verdict::Omitted,
@@ -408,12 +430,12 @@ impl<'a> Host<'a> {
             );
             report("spec.tls", Verdict::Changed, &message);
         }
-        let is_forced = !config.trusts_scheme
+        let is_forced = !self.can_be_offloaded(config)
             && self
                 .ingresses
                 .iter()
                 .any(|one| one.paths.force_ssl_redirect);
-        let needs_certificate = self.wants_tls || is_forced || self.client_authority.is_some();
+        let needs_certificate = self.wants_tls || is_forced || self.client_validation.is_some();
         if needs_certificate && self.certificate.is_none() && !self.is_passthrough {
             let message = format!(
                 "the host {:?} has no certificate, so its redirects to HTTPS lead nowhere; list it with a secretName, or set a default certificate",

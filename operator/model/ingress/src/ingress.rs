@@ -29,6 +29,8 @@ pub(crate) struct Path {
     pub(crate) text: String,
     pub(crate) type_: PathType,
     pub(crate) backend: Parsed<Backend>,
+    /// Whether its backend is another object than a Service.
+    pub(crate) has_resource: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -180,6 +182,7 @@ impl Path {
         );
         Self {
             field,
+            has_resource: path["backend"]["resource"].is_object(),
             text: format!("/{}", text.strip_prefix('/').unwrap_or(&text)),
             type_: type_.unwrap_or(PathType::ImplementationSpecific),
             backend: is_valid.and(is_absolute).and(backend),

@@ -16,7 +16,7 @@
 //! - A mistake affects only the hosts of its Ingress.
 //! - The result does not depend on the order of the input.
 //!
-//! The crate reads no Secret, and does not know whether a backend exists.
+//! Of a Secret, the crate reads only whether it exists, and the names in its certificate.
 
 mod annotations;
 pub mod catalogue;
@@ -36,6 +36,7 @@ mod served;
 mod services;
 mod settings;
 mod snippet;
+mod stores;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -47,7 +48,7 @@ use api_snapshot::Level;
 use operator_objects::Document;
 
 use self::config::Config;
-pub use self::config::{CONTROLLER_LABEL, header_maps, is_config_of_controller};
+pub use self::config::{CONTROLLER_LABEL, cipher_suite, header_maps, is_config_of_controller};
 pub use self::finding::{Finding, Verdict};
 pub use self::host::Sample;
 use self::ingress::Ingress;
@@ -56,10 +57,12 @@ use self::names::Naming;
 pub use self::objects::{Generated, document, prune};
 pub use self::served::{Parallel, Report, Served, Settings, version};
 use self::services::Services;
-use self::settings::Annotated;
+use self::settings::{Annotated, Surroundings};
+pub use self::stores::config_maps_of;
 
 /// The decisions of the platform.
 #[derive(Debug, Clone)]
+#[allow(clippy::struct_excessive_bools)] // each is a flag
 pub struct Options {
     /// The class of all Gateways.
     pub gateway_class: String,
@@ -69,12 +72,23 @@ pub struct Options {
     pub default_certificate: Option<(String, String)>,
     /// Whether `ssl-passthrough` has no effect, as without `--enable-ssl-passthrough` of ingress-nginx.
     pub ignores_passthrough: bool,
+    /// Whether clients get the answers of ingress-nginx also where those of Shardway differ on purpose.
+    pub is_exact: bool,
     /// The Secrets of other namespaces that `auth-tls-secret` can name. `None` for all, if a person approves the ReferenceGrants.
     pub client_authorities: Option<Vec<ObjectKey>>,
+    /// Likewise for `auth-secret`.
+    pub password_secrets: Option<Vec<ObjectKey>>,
     /// Whether a Service that the input lacks does not exist.
     pub has_all_services: bool,
     /// The format level that the objects can need.
     pub level: Level,
+}
+
+impl Options {
+    /// [`Options::is_exact`] needs format level 4.
+    fn is_exact(&self) -> bool {
+        self.is_exact && self.level >= Level::ACTIONS
+    }
 }
 
 impl Default for Options {
@@ -84,7 +98,9 @@ impl Default for Options {
             shared_hosts: false,
             default_certificate: None,
             ignores_passthrough: false,
+            is_exact: false,
             client_authorities: None,
+            password_secrets: None,
             has_all_services: false,
             level: Level::MAX,
         }
@@ -115,14 +131,16 @@ pub fn convert(
     let mut findings = BTreeSet::new();
     let config = Config::read(config_map, documents, &mut findings);
     let services = Services::of_documents(documents);
+    let around = Surroundings {
+        config: &config,
+        options,
+        services: &services,
+        stores: &documents,
+    };
     let mut ingresses = Vec::new();
     for document in documents.iter().filter(|document| is_ingress(document)) {
         let ingress = Ingress::read(document, None, &services, &mut findings);
-        ingresses.extend(
-            ingress.map(|ingress| {
-                Annotated::read(ingress, &config, options, &services, &mut findings)
-            }),
-        );
+        ingresses.extend(ingress.map(|ingress| Annotated::read(ingress, around, &mut findings)));
     }
     ingresses.sort_by(|a, b| a.ingress.seniority().cmp(&b.ingress.seniority()));
     let hosts = host::gather(&ingresses, &config, options, &mut findings);

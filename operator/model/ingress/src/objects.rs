@@ -1,6 +1,9 @@
 //! Writes the objects for hosts. The decoder of the operator checks them, because the requests of an invalid route would go to another one.
 
+mod actions;
+mod authorizer;
 mod backends;
+mod blocks;
 mod gateway;
 mod output;
 mod routes;
@@ -22,8 +25,8 @@ use crate::names::Naming;
 use crate::precedence::path_matches;
 use crate::values::Parsed;
 
-/// Each block `if` needs a rule for each location of its host.
-const CONDITIONAL_RULES_MAX: usize = 1024;
+/// The rule of each location has a copy of the actions of its host.
+const ANSWERS_MAX: usize = 1024;
 
 /// Returns the objects, and the ReferenceGrants that they need.
 pub(crate) fn generate(
@@ -44,7 +47,7 @@ pub(crate) fn generate(
         };
         let added = output.all_or_none(|output| {
             gateway::add_client_policy(host, &gateway, config, output);
-            routes.add_for_whole_host(output);
+            routes.add_for_whole_host(output)?;
             add_locations(routes, output, findings)
         });
         if let Err(error) = added {
@@ -73,13 +76,13 @@ fn add_locations(
     let of_server = routes
         .host
         .snippet
-        .map_or(0, |(_, snippet)| snippet.conditions.len());
+        .map_or(0, |(_, snippet)| snippet.answers.len());
     let conditions = locations
         .iter()
-        .map(|location| of_server + location.source.paths.snippet.conditions.len());
-    if conditions.sum::<usize>() > CONDITIONAL_RULES_MAX {
+        .map(|location| of_server + location.source.paths.snippet.answers.len());
+    if conditions.sum::<usize>() > ANSWERS_MAX {
         return Err(format!(
-            "the blocks `if` times the paths and locations are more than {CONDITIONAL_RULES_MAX}; use fewer"
+            "the conditional answers times the paths and locations are more than {ANSWERS_MAX}; use fewer"
         ));
     }
     let matches: Vec<Value> = path_matches(&Vec::from_iter(
@@ -97,10 +100,7 @@ fn add_locations(
             source: own[0].0.source,
             ..routes
         };
-        let added = output.all_or_none(|output| {
-            routes.add(own, output);
-            Ok(())
-        });
+        let added = output.all_or_none(|output| routes.add(own, output));
         if let Err(error) = added {
             let message = format!("{error}. The paths answer 500");
             findings.insert(routes.source.ingress.finding(

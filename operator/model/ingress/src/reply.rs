@@ -10,6 +10,8 @@ pub(crate) enum Reply {
     Direct(Value),
     /// The filter RequestRedirect, which keeps the query.
     Redirect(Value),
+    /// An action answers each request.
+    ByAction,
 }
 
 impl Reply {
@@ -19,8 +21,8 @@ impl Reply {
     }
 
     /// The answer of a path whose restriction is lost.
-    pub(crate) fn refusal() -> Self {
-        Self::text(500, Some("a setting of this Ingress is not supported\n"))
+    pub(crate) fn refusal(status: u32) -> Self {
+        Self::text(status, Some("a setting of this Ingress is not supported\n"))
     }
 
     /// The equivalent of nginx's `return STATUS TARGET`.

@@ -18,6 +18,7 @@ mod derive;
 mod ports;
 mod report;
 mod settings;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -30,12 +31,14 @@ use operator_objects::Unread;
 use operator_objects::spec::Event;
 
 use self::controller_config::ControllerConfig;
-use self::derive::{Context, Derived, Documents, Input, NewObjects};
+use self::derive::{Context, Derived, Documents, NewObjects};
 pub use self::report::{Report, version};
 pub use self::settings::Settings;
 use self::settings::Site;
+use self::stored::Input;
 use crate::finding::{Finding, Findings, Verdict};
 use crate::names::{gateway_name, spare_gateway_name};
+use crate::stores::{MAP_ANNOTATIONS, config_maps_of};
 
 /// A site is not converted while objects of these kinds are unread, because its routes would lose their backends or policies. For an unread
 /// Ingress, the index has the stored version.
@@ -70,6 +73,8 @@ pub struct Served {
     /// The sites of each Ingress that is served.
     sites: BTreeMap<ObjectKey, Vec<Site>>,
     ingresses_by_site: Multimap<Site, ObjectKey>,
+    /// The ConfigMaps that the annotations of a served Ingress name. Most have none.
+    config_maps: BTreeMap<ObjectKey, Vec<ObjectKey>>,
     derived: BTreeMap<Arc<Site>, Derived>,
     /// The sites that need each object.
     sites_by_object: Multimap<ObjectKey, Arc<Site>>,
@@ -125,6 +130,7 @@ impl Served {
         self.config_map()
             .into_iter()
             .chain(self.config.header_maps())
+            .chain(self.config_maps.values().flatten())
     }
 
     /// Whether [`Served::named_objects`] has changed since the last call.
@@ -192,10 +198,14 @@ impl Served {
         // In a folder, the stored versions stand in for the objects of a broken file.
         if !unread.is_empty() && !unread.any {
             for (ingress, sites) in &self.sites {
+                let lacks_map = self
+                    .config_maps
+                    .get(ingress)
+                    .is_some_and(|maps| maps.iter().any(|map| unread.contains(map)));
                 blocked.extend(
                     sites
                         .iter()
-                        .filter(|site| is_blocked(&ingress.namespace, site))
+                        .filter(|site| lacks_map || is_blocked(&ingress.namespace, site))
                         .cloned(),
                 );
             }
@@ -265,10 +275,11 @@ impl Served {
                     has_changed_namespace = true;
                     moved.extend(index.ingresses(Some(&key.name)).cloned());
                 }
-                Some(Kind::Service) => self.mark_readers(&Input::Service(key)),
+                Some(Kind::Service | Kind::Secret) => self.mark_readers(&Input::Object(key)),
                 Some(Kind::Gateway) => self.gateway_changed(index, &key),
                 _ => {
-                    reports_all |= self.named_objects().any(|named| *named == key);
+                    self.mark_readers(&Input::Object(key.clone()));
+                    reports_all |= self.is_config(&key);
                     if self.config.update(&self.settings, index, &key) {
                         self.outdated.extend(self.sites.values().flatten().cloned());
                     }
@@ -316,6 +327,20 @@ impl Served {
         let served = index
             .ingress_or_its_parts(key)
             .filter(|ingress| self.settings.role(index, ingress).is_some());
+        let with_maps = served.filter(|ingress| {
+            MAP_ANNOTATIONS
+                .iter()
+                .any(|name| ingress.content.contains(name))
+        });
+        let maps = with_maps.and_then(|ingress| {
+            Some(config_maps_of(
+                &key.namespace,
+                &serde_json::from_str(&ingress.content).ok()?,
+            ))
+        });
+        self.config.has_new_names |= self.config_maps.remove(key) != maps;
+        self.config_maps
+            .extend(maps.map(|maps| (key.clone(), maps)));
         let hosts = served.into_iter().flat_map(|ingress| &ingress.hosts);
         let new = Vec::from_iter(hosts.map(|host| self.settings.site(index, &key.namespace, host)));
         if !is_edited && self.sites.get(key) == Some(&new) {

@@ -43,13 +43,16 @@ impl<'a> Services<'a> {
         }))
     }
 
-    /// A backendRef for the first port of a Service.
-    pub(crate) fn first_port(&self, namespace: &str, name: &str) -> Parsed<Value> {
+    /// The first port of a Service.
+    pub(crate) fn first_port(&self, namespace: &str, name: &str) -> Parsed<Backend> {
         let ports = self.0(namespace, &object_name(name)?);
         let first = ports
             .first()
             .ok_or_else(|| format!("there is no Service {name} with a port; add it"))?;
-        Ok(json!({"name": name, "port": first["port"]}))
+        self.resolve(
+            namespace,
+            &json!({"service": {"name": name, "port": {"number": first["port"]}}}),
+        )
     }
 
     /// Resolves an `IngressBackend`.

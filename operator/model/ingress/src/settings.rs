@@ -1,14 +1,19 @@
 //! The meaning of the annotations of one Ingress. Parts of manifests are JSON, in which null stands for an absent field.
 
+mod authorizer;
 mod canary;
+mod certificates;
+mod edits;
 mod security;
 mod traffic;
 
-use api::Kind;
+use api_snapshot::Level;
 use serde_json::Value;
 
+pub(crate) use self::authorizer::Authorizer;
 pub(crate) use self::canary::Canary;
-pub(crate) use self::security::{Authorizer, Security};
+pub(crate) use self::certificates::ClientValidation;
+pub(crate) use self::security::Security;
 use crate::Options;
 use crate::annotations::Annotations;
 use crate::catalogue::Scope;
@@ -16,12 +21,22 @@ use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::ingress::{Ingress, Path};
 use crate::reply::Reply;
-use crate::services::Services;
-use crate::snippet::{Block, Snippet};
+use crate::services::{Backend, Services};
+use crate::snippet::{Block, Cases, Content, Snippet, Variables};
+use crate::stores::{Stores, config_map_key};
 use crate::values::{self, Parsed, boolean, one_of};
 
 /// With its host, a route can have 16 names.
 const ALIASES_MAX: usize = 15;
+
+/// What the settings of an Ingress depend on, beside its annotations.
+#[derive(Clone, Copy)]
+pub(crate) struct Surroundings<'s> {
+    pub(crate) config: &'s Config,
+    pub(crate) options: &'s Options,
+    pub(crate) services: &'s Services<'s>,
+    pub(crate) stores: &'s dyn Stores,
+}
 
 /// An Ingress with its settings.
 pub(crate) struct Annotated<'a> {
@@ -31,6 +46,9 @@ pub(crate) struct Annotated<'a> {
     pub(crate) canary: Option<Canary>,
     /// What answers 500, because a restriction is lost.
     pub(crate) refused: Scope,
+    pub(crate) refusal_status: u32,
+    /// The hosts whose listed Secret cannot serve them, if there is a default certificate.
+    pub(crate) hosts_without_certificate: Vec<String>,
 }
 
 /// Settings for the paths of the Ingress.
@@ -44,6 +62,8 @@ pub(crate) struct PathSettings {
     pub(crate) upstream_host: Option<String>,
     pub(crate) snippet: Snippet,
     pub(crate) is_grpc: bool,
+    /// `default-backend`. It replaces a Service that does not exist.
+    pub(crate) default_backend: Option<Backend>,
     pub(crate) security: Security,
     pub(crate) traffic_policy: Value,
     pub(crate) backend_policy: Value,
@@ -58,25 +78,49 @@ pub(crate) struct HostSettings {
     pub(crate) redirects_www: bool,
     pub(crate) is_passthrough: bool,
     pub(crate) snippet: Option<Snippet>,
-    /// The namespace and the name of the Secret with the authorities of client certificates.
-    pub(crate) client_authority: Option<(String, String)>,
+    pub(crate) client_validation: Option<ClientValidation>,
     pub(crate) forwards_certificate: bool,
 }
 
 impl<'a> Annotated<'a> {
     pub(crate) fn read(
         ingress: Ingress<'a>,
-        config: &Config,
-        options: &Options,
-        services: &Services<'_>,
+        around: Surroundings<'_>,
         findings: &mut Findings,
     ) -> Self {
-        let mut annotations = Annotations::new(&ingress, &config.defaults, findings);
+        let Surroundings {
+            config,
+            options,
+            stores,
+            ..
+        } = around;
+        let lacks_certificate = |host: &&String| {
+            let secret = ingress
+                .listed_secret(host)
+                .filter(|_| options.default_certificate.is_some() && !host.is_empty());
+            secret.is_some_and(|name| {
+                stores.lacks_certificate(
+                    &api::Kind::Secret.object(&ingress.key.namespace, name),
+                    host,
+                )
+            })
+        };
+        let hosts_without_certificate = ingress
+            .hosts
+            .keys()
+            .filter(lacks_certificate)
+            .cloned()
+            .collect();
+        let mut annotations = Annotations::new(&ingress, config, options, findings);
+        let host = HostSettings::read(&mut annotations, config, options);
+        let variables = &host.snippet.as_ref().unwrap_or(&config.server).variables;
         Self {
-            paths: PathSettings::read(&mut annotations, config, options, services),
-            host: HostSettings::read(&mut annotations, options),
+            paths: PathSettings::read(&mut annotations, variables, around),
+            host,
             canary: Canary::read(&mut annotations),
             refused: annotations.refused,
+            refusal_status: annotations.refusal_status,
+            hosts_without_certificate,
             ingress,
         }
     }
@@ -87,8 +131,8 @@ impl<'a> Annotated<'a> {
         self.refused != Scope::Nothing
             || paths.security.restricts()
             || paths.reply.is_some()
-            || !paths.snippet.conditions.is_empty()
-            || host.client_authority.is_some()
+            || !paths.snippet.answers.is_empty()
+            || host.client_validation.is_some()
             || host.snippet.is_some()
     }
 
@@ -100,36 +144,63 @@ impl<'a> Annotated<'a> {
 impl PathSettings {
     fn read(
         annotations: &mut Annotations<'_>,
-        config: &Config,
-        options: &Options,
-        services: &Services<'_>,
+        variables: &Variables,
+        around: Surroundings<'_>,
     ) -> Self {
-        let snippet =
-            snippet(annotations, "configuration-snippet", Block::Location).unwrap_or_default();
+        let Surroundings {
+            config,
+            options,
+            services,
+            stores,
+        } = around;
+        let snippet = snippet(
+            annotations,
+            "configuration-snippet",
+            Block::Location,
+            variables,
+        );
+        let mut snippet = snippet.unwrap_or_else(|| Snippet::new(variables));
         let protocol = backend_protocol(annotations);
-        let temporal = redirect(annotations, "temporal-redirect", 302);
-        let permanent = redirect(annotations, "permanent-redirect", 301);
+        redirect(annotations, "temporal-redirect", 302, &mut snippet);
+        redirect(annotations, "permanent-redirect", 301, &mut snippet);
+        let session_persistence = traffic::session_persistence(annotations).unwrap_or_default();
+        edits::of_backends(annotations, &mut snippet);
+        edits::of_session(annotations, &session_persistence, &mut snippet);
+        edits::custom_headers(annotations, around, &mut snippet);
+        let security = Security::read(annotations, &snippet, around);
+        if options.is_exact()
+            && security
+                .password_secret
+                .as_ref()
+                .is_some_and(|secret| stores.lacks_secret(secret))
+        {
+            snippet.answer(503, &Cases::always(Content::Body(None)), false);
+        }
+        let namespace = annotations.namespace();
+        let default_backend = annotations.value("default-backend", |name| {
+            services.first_port(namespace, name)
+        });
         Self {
             ssl_redirect: annotations.value("ssl-redirect", boolean).unwrap_or(true),
             force_ssl_redirect: annotations.is_true("force-ssl-redirect"),
-            reply: snippet.reply.clone().or(temporal).or(permanent),
+            reply: snippet
+                .reply
+                .clone()
+                .filter(|reply| *reply != Reply::ByAction || options.level >= Level::ACTIONS),
             rewrite_target: annotations.value("rewrite-target", |text| Ok(text.to_owned())),
             forwarded_prefix: annotations.value("x-forwarded-prefix", values::literal),
-            upstream_host: annotations.value("upstream-vhost", upstream_host).flatten(),
+            upstream_host: upstream_host(annotations, &mut snippet),
             is_grpc: matches!(protocol, Some("GRPC" | "GRPCS")),
-            security: Security::read(annotations, &snippet),
-            traffic_policy: traffic::traffic_policy(
-                annotations,
-                &config.compression(options.level),
-                services,
-            ),
+            security,
+            traffic_policy: traffic::traffic_policy(annotations, config, default_backend.as_ref()),
+            default_backend,
             backend_policy: traffic::backend_policy(
                 annotations,
                 matches!(protocol, Some("HTTPS" | "GRPCS")),
                 snippet.server_name.as_deref(),
             ),
             snippet,
-            session_persistence: traffic::session_persistence(annotations).unwrap_or_default(),
+            session_persistence,
         }
     }
 
@@ -142,14 +213,7 @@ impl PathSettings {
 }
 
 impl HostSettings {
-    fn read(annotations: &mut Annotations<'_>, options: &Options) -> Self {
-        let namespace = annotations.namespace();
-        let verification = annotations.value("auth-tls-verify-client", |text| {
-            one_of(text, &["on", "off"])
-        });
-        let authority = annotations.value("auth-tls-secret", |text| {
-            client_authority(text, namespace, options)
-        });
+    fn read(annotations: &mut Annotations<'_>, config: &Config, options: &Options) -> Self {
         let wants_passthrough = annotations.is_true("ssl-passthrough");
         if wants_passthrough && options.ignores_passthrough {
             annotations.report(
@@ -166,8 +230,13 @@ impl HostSettings {
                 .unwrap_or_default(),
             redirects_www: annotations.is_true("from-to-www-redirect"),
             is_passthrough: wants_passthrough && !options.ignores_passthrough,
-            snippet: snippet(annotations, "server-snippet", Block::Server),
-            client_authority: authority.filter(|_| verification != Some("off")),
+            snippet: snippet(
+                annotations,
+                "server-snippet",
+                Block::Server,
+                &config.server.variables,
+            ),
+            client_validation: ClientValidation::read(annotations, options),
             forwards_certificate: annotations.is_true("auth-tls-pass-certificate-to-upstream"),
         }
     }
@@ -189,32 +258,65 @@ fn backend_protocol(annotations: &mut Annotations<'_>) -> Option<&'static str> {
     known.ok()
 }
 
-fn client_authority(text: &str, own: &str, options: &Options) -> Parsed<(String, String)> {
-    let (namespace, name) = text.split_once('/').unwrap_or((own, text));
-    let (namespace, name) = (values::object_name(namespace)?, values::object_name(name)?);
-    let is_listed = |listed: &Vec<_>| listed.contains(&Kind::Secret.object(&namespace, &name));
-    match namespace == own || options.client_authorities.as_ref().is_none_or(is_listed) {
-        true => Ok((namespace, name)),
-        false => Err(values::invalid(
-            text,
-            "a Secret in the namespace of the Ingress, or one in the value ingress.clientAuthorities of the chart",
-        )),
-    }
-}
-
-fn snippet(annotations: &mut Annotations<'_>, name: &str, within: Block) -> Option<Snippet> {
-    let snippet = annotations.value(name, |text| Snippet::parse(text, within))?;
+fn snippet(
+    annotations: &mut Annotations<'_>,
+    name: &str,
+    within: Block,
+    variables: &Variables,
+) -> Option<Snippet> {
+    let snippet = annotations.value(name, |text| Snippet::parse(text, within, variables))?;
     for cause in &snippet.losses {
         annotations.lose(name, cause);
+    }
+    if let Some(message) = snippet.omitted() {
+        annotations.report(name, Verdict::Omitted, &message);
+    }
+    if snippet.needs_actions() {
+        annotations.require_level_4(name);
     }
     Some(snippet)
 }
 
-fn redirect(annotations: &mut Annotations<'_>, name: &str, default_status: u32) -> Option<Reply> {
+/// ingress-nginx writes a `return` after the snippet.
+fn redirect(
+    annotations: &mut Annotations<'_>,
+    name: &str,
+    default_status: u32,
+    snippet: &mut Snippet,
+) {
     let status = annotations.value(&format!("{name}-code"), values::redirect_status);
-    annotations.value(name, |target| {
-        Reply::redirect(status.unwrap_or(default_status), target)
-    })
+    let status = status.unwrap_or(default_status);
+    let is_absolute = annotations.options.is_exact() && !annotations.is_true("relative-redirects");
+    let parse = |target: &str| match Reply::redirect(status, target) {
+        Ok(_) if is_absolute && target.starts_with('/') => {
+            Ok((format!("${{scheme}}://${{http_host}}{target}"), true))
+        }
+        Ok(_) => Ok((target.to_owned(), false)),
+        Err(_) if target.contains('$') => Ok((target.to_owned(), true)),
+        Err(error) => Err(error),
+    };
+    if let Some((target, needs_action)) = annotations.value(name, parse)
+        && (!needs_action || annotations.require_level_4(name))
+        && let Err(error) = snippet.add_return(&[&status.to_string(), &target], None)
+    {
+        annotations.lose(name, &error);
+    }
+}
+
+/// The data of the ConfigMap that an annotation names.
+fn header_map(
+    annotations: &mut Annotations<'_>,
+    name: &str,
+    stores: &dyn Stores,
+) -> Vec<(String, String)> {
+    let namespace = annotations.namespace();
+    let data = annotations.value(name, |text| {
+        let key = config_map_key(text, namespace)?;
+        stores
+            .config_map(&key)
+            .ok_or_else(|| format!("{key} does not exist; add it"))
+    });
+    data.into_iter().flatten().collect()
 }
 
 fn app_root(path: &str) -> Parsed<Reply> {
@@ -228,10 +330,24 @@ fn app_root(path: &str) -> Parsed<Reply> {
     )
 }
 
-fn upstream_host(text: &str) -> Parsed<Option<String>> {
-    (!values::is_own_host(text))
-        .then(|| values::object_name(text))
-        .transpose()
+/// The hostname for a URLRewrite. Another value goes into the snippet.
+fn upstream_host(annotations: &mut Annotations<'_>, snippet: &mut Snippet) -> Option<String> {
+    const NAME: &str = "upstream-vhost";
+    let text = annotations
+        .value(NAME, |text| Ok(text.to_owned()))
+        .filter(|text| !values::is_own_host(text))?;
+    let hostname = values::object_name(&text).ok();
+    if hostname.is_none() {
+        snippet.host = annotations.value_at_level_4(NAME, |text| {
+            let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:$[]{}".contains(&byte);
+            snippet.variables.expand_to_one(&values::checked(
+                text,
+                text.bytes().all(is_plain),
+                "a host, which can have a port",
+            )?)
+        });
+    }
+    hostname
 }
 
 fn aliases(text: &str) -> Parsed<Vec<String>> {

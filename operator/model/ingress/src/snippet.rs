@@ -1,219 +1,378 @@
-//! The common directives of `configuration-snippet` and `server-snippet`. They are parsed, and never executed.
+//! The common directives of snippets. They become the cases of a RouteFilter's actions, and are never executed.
 
 mod condition;
-mod response;
+mod flow;
+mod headers;
 mod syntax;
+mod text;
+mod variables;
 
-pub(crate) use self::condition::Condition;
-use self::response::AddedHeader;
-pub(crate) use self::response::ResponseHeaders;
+pub(crate) use self::condition::Split;
+pub(crate) use self::flow::{Answer, Branch, Content, NewTarget};
+pub(crate) use self::headers::{HeaderLine, Replacement, Source};
 use self::syntax::Directive;
-use crate::headers::HeaderChanges;
+pub(crate) use self::text::{Cases, Guard, LocationPart, Piece, Test, Text};
+pub(crate) use self::variables::Variables;
 use crate::pattern::Pattern;
 use crate::reply::Reply;
-use crate::rewrite::{matches_all_paths, redirect_with};
-use crate::values::{self, Parsed, token};
+use crate::values::{self, Parsed};
 
 /// Directives that tune a part of nginx that shards do not have.
 const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
     proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
-    proxy_pass_header etag";
+    proxy_pass_header etag error_log rewrite_log proxy_max_temp_file_size proxy_headers_hash_max_size proxy_headers_hash_bucket_size \
+    tcp_nodelay tcp_nopush sendfile chunked_transfer_encoding keepalive_timeout keepalive_requests proxy_socket_keepalive http2_push_preload";
+/// Directives, and starts of their names, whose loss users can notice, but which restrict nothing.
+const HARMLESS: &str = "proxy_cache proxy_cache_ proxy_no_cache proxy_ignore_headers error_page recursive_error_pages proxy_intercept_errors \
+    gzip gzip_ brotli brotli_ charset sub_filter sub_filter_ ssl_conf_command ssl_stapling ssl_stapling_ ssl_session_ opentelemetry opentelemetry_ \
+    proxy_next_upstream proxy_next_upstream_ grpc_read_timeout grpc_send_timeout client_body_timeout send_timeout \
+    proxy_ssl_ciphers proxy_ssl_protocols grpc_ssl_ciphers grpc_ssl_protocols";
 /// Directives of the block `http` that only define what others use.
 const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone limit_conn_zone lua_shared_dict upstream split_clients";
 /// ingress-nginx writes these directives into each location, so they have no effect in a server.
-const SET_BY_LOCATIONS: [&str; 4] = [
-    "client_max_body_size",
-    "proxy_connect_timeout",
-    "proxy_read_timeout",
-    "proxy_send_timeout",
-];
-
-/// Values of `proxy_set_header` that shards send by themselves.
-const SENT_BY_SHARDS: [(&str, &str); 9] = [
-    ("upgrade", "$http_upgrade websocket"),
-    (
-        "connection",
-        "$connection_upgrade $http_connection upgrade keep-alive",
-    ),
-    ("host", "$host $http_host $best_http_host"),
-    ("x-forwarded-host", "$host $http_host $best_http_host"),
-    ("x-forwarded-for", "$remote_addr $proxy_add_x_forwarded_for"),
-    ("x-forwarded-proto", "$scheme $pass_access_scheme"),
-    ("x-forwarded-port", "$server_port $pass_port"),
-    ("x-real-ip", "$remote_addr"),
-    ("x-request-id", "$req_id $request_id"),
-];
-/// Headers that belong to the connection or frame the message.
-const RESERVED: [&str; 5] = [
-    "host",
-    "connection",
-    "upgrade",
-    "content-length",
-    "transfer-encoding",
-];
+const SET_BY_LOCATIONS: &str =
+    "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
 /// Further losses of a snippet are not reported.
 const LOSSES_MAX: usize = 8;
-/// Each one is compared with all exact paths of its host.
-const EARLY_LOCATIONS_MAX: usize = 64;
+/// Each has an expression or needs an action.
+const STEPS_MAX: usize = 128;
 
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Snippet {
-    /// `proxy_set_header`.
-    pub(crate) request: HeaderChanges,
-    /// `more_set_input_headers` and `more_clear_input_headers`.
-    pub(crate) input: HeaderChanges,
+    pub(crate) request: Vec<HeaderLine>,
+    pub(crate) response: Vec<HeaderLine>,
+    pub(crate) replacements: Vec<Replacement>,
     /// The header that gets `$remote_user`.
     pub(crate) user_header: Option<String>,
-    /// `proxy_hide_header`.
-    hidden: HeaderChanges,
-    /// `more_set_headers` and `more_clear_headers`.
-    replaced: HeaderChanges,
-    /// `Cache-Control` from `expires`; empty for `off`.
-    expires: Option<String>,
-    added: Vec<AddedHeader>,
     /// `proxy_ssl_name`.
     pub(crate) server_name: Option<String>,
-    /// The first `return`.
+    /// The header Host for the backend.
+    pub(crate) host: Option<Text>,
+    pub(crate) branches: Vec<Branch>,
+    /// The first one whose guard holds answers.
+    pub(crate) answers: Vec<Answer>,
+    /// The answer for all other requests.
     pub(crate) reply: Option<Reply>,
-    /// The blocks `if` for a method or a header. Like those of the next two fields, each has a reply.
-    pub(crate) conditions: Vec<(Condition, Snippet)>,
-    /// The blocks `if` for a path, and the redirects of `rewrite`. They win over all locations.
-    pub(crate) early_locations: Vec<(Pattern, Snippet)>,
+    /// At most one guard holds.
+    pub(crate) rewrites: Vec<(Guard, NewTarget)>,
     pub(crate) locations: Vec<(Pattern, Snippet)>,
-    /// Why directives have no effect.
+    /// With their values at the end of the snippet.
+    pub(crate) variables: Variables,
+    /// The requests for which no `break` has ended the snippet.
+    running: Split,
+    /// Why directives have no effect that could restrict access.
     pub(crate) losses: Vec<String>,
+    /// The other directives without an effect.
+    pub(crate) omissions: Vec<String>,
 }
 
 /// The block of nginx that contains a snippet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Block {
+    Http,
     Server,
+    /// That of a path of an Ingress.
     Location,
+    /// One that a `server-snippet` defines. It must answer its requests.
+    OwnLocation,
+    /// The location that calls the authorizer.
+    Authorizer,
 }
 
 impl Snippet {
-    pub(crate) fn parse(text: &str, within: Block) -> Parsed<Self> {
-        let mut snippet = Self::default();
-        for directive in syntax::parse(text)? {
-            let words = directive.words();
-            let applied = match (&words[..], &directive.block) {
-                (["location", pattern @ ..], Some(body)) if within == Block::Server => {
-                    snippet.add_location(pattern, body)
-                }
-                ([name, _], None) if within == Block::Server && SET_BY_LOCATIONS.contains(name) => {
-                    Ok(())
-                }
-                (["more_set_input_headers" | "more_clear_input_headers", ..], _)
-                    if within == Block::Server =>
-                {
-                    Err("move it to configuration-snippet".into())
-                }
-                (["if", test @ ..], Some(body)) => snippet.add_condition(test, body, within),
-                (["rewrite", regex, target, flags @ ..], None) => {
-                    snippet.add_rewrite(regex, target, flags, within)
-                }
-                (["proxy_ssl_server_name", "on"], None) => Ok(()),
-                (["proxy_ssl_name", name], None) if within == Block::Location => {
-                    values::object_name(name).map(|name| snippet.server_name = Some(name))
-                }
-                (words, None) => snippet.apply(words),
-                _ => Err(unsupported()),
-            };
-            if let (Err(error), true) = (applied, snippet.losses.len() < LOSSES_MAX) {
-                snippet.losses.push(format!("{}: {error}", words[0]));
-            }
-            if snippet.early_locations.len() > EARLY_LOCATIONS_MAX {
-                return Err(format!(
-                    "it has more than {EARLY_LOCATIONS_MAX} redirects and conditions on $uri; use fewer"
-                ));
-            }
+    /// `variables` are those of the blocks around it.
+    pub(crate) fn parse(text: &str, within: Block, variables: &Variables) -> Parsed<Self> {
+        let directives = syntax::parse(text)?;
+        if syntax::count(&directives, &["if", "rewrite", "set", "map"]) > STEPS_MAX {
+            return Err(format!(
+                "it has more than {STEPS_MAX} lines with if, rewrite, set or map; use fewer"
+            ));
         }
-        Ok(snippet)
+        Ok(Self::of_block(&directives, within, variables))
     }
 
-    /// A block that only answers.
-    pub(crate) fn replying(reply: Reply) -> Self {
+    pub(crate) fn new(variables: &Variables) -> Self {
         Self {
-            reply: Some(reply),
+            variables: variables.clone(),
             ..Self::default()
         }
     }
 
+    /// An empty snippet for directives that follow this one.
+    pub(crate) fn continued(&self) -> Self {
+        Self {
+            running: self.running.clone(),
+            ..Self::new(&self.variables)
+        }
+    }
+
+    /// Whether only the actions of a RouteFilter can express a part of it.
+    pub(crate) fn needs_actions(&self) -> bool {
+        let mut lines = self.request.iter().chain(&self.response);
+        let cookies = self
+            .response
+            .iter()
+            .filter(|line| line.name == "set-cookie" && matches!(line.source, Source::Add(_)));
+        lines.any(|line| line.value.constant().is_none())
+            || cookies.count() > 1
+            || !(self.answers.is_empty()
+                && self.rewrites.is_empty()
+                && self.replacements.is_empty()
+                && self.host.is_none())
+            || self
+                .branches
+                .iter()
+                .any(|branch| !branch.response.is_empty())
+            || self
+                .locations
+                .iter()
+                .any(|(_, block)| block.needs_actions())
+    }
+
+    /// The message about its [`Snippet::omissions`].
+    pub(crate) fn omitted(&self) -> Option<String> {
+        (!self.omissions.is_empty()).then(|| {
+            format!(
+                "these directives have no effect, and restrict nothing: {}",
+                self.omissions.join(", ")
+            )
+        })
+    }
+
+    /// Whether the backend can get another request than the client has sent, or none.
+    pub(crate) fn changes_requests(&self) -> bool {
+        !(self.request.is_empty()
+            && self.answers.is_empty()
+            && self.rewrites.is_empty()
+            && self.host.is_none())
+    }
+
     /// Whether `block` is the body of one of its locations.
     pub(crate) fn contains(&self, block: &Self) -> bool {
-        let mut locations = self.early_locations.iter().chain(&self.locations);
-        locations.any(|(_, own)| std::ptr::eq(own, block))
-    }
-
-    /// Fails unless a snippet for the block `http` has no effect by itself.
-    pub(crate) fn check_definitions(text: &str) -> Parsed<()> {
-        let is_known = |name: &str| {
-            DEFINITIONS
-                .split(' ')
-                .chain(UNNEEDED.split(' '))
-                .any(|one| one == name)
-        };
-        let directives = syntax::parse(text)?;
-        let unknown = directives
+        self.locations
             .iter()
-            .map(|directive| directive.words()[0])
-            .find(|name| !is_known(name));
-        unknown.map_or(Ok(()), |name| Err(format!("{name}: {}", unsupported())))
+            .any(|(_, own)| std::ptr::eq(own, block))
     }
 
-    /// Sets a header of requests, as `proxy_set_header`.
-    pub(crate) fn set_request_header(&mut self, name: &str, value: &str) -> Parsed<()> {
-        if !is_sent_by_shards(name, value) {
-            let name = header_name(name)?;
-            // If the value is lost, the backend must not get that of the client.
-            self.request.remove(&name);
-            self.request.set(&name, &header_value(value)?);
+    /// Adds a directive that edits responses, from an annotation with its arguments.
+    pub(crate) fn add_replacement(&mut self, directive: &str, arguments: &str) -> Parsed<()> {
+        let parsed = syntax::parse(&format!("{directive} {arguments};"))?;
+        let words = match &parsed[..] {
+            [only] if only.block.is_none() => only.words(),
+            _ => Vec::new(),
+        };
+        let replacement = headers::replacement(&words, &self.variables);
+        self.replacements.extend(
+            replacement
+                .unwrap_or_else(|| Err(values::invalid(arguments, "the old and the new value")))?,
+        );
+        Ok(())
+    }
+
+    fn of_block(directives: &[Directive], within: Block, variables: &Variables) -> Self {
+        let mut snippet = Self::new(variables);
+        // Each with the number of its block `if`.
+        let mut declarations = Vec::new();
+        for directive in directives {
+            let result = match (&directive.words()[..], &directive.block) {
+                _ if matches!(within, Block::Http | Block::Authorizer) => None,
+                (["if", test @ ..], Some(body)) => {
+                    Some(snippet.add_branch(test, body, within, &mut declarations))
+                }
+                _ => snippet.run(directive, within, None),
+            };
+            match result {
+                Some(result) => snippet.note(directive, result),
+                None => declarations.push((directive, None)),
+            }
+        }
+        declarations.sort_by_key(|(directive, _)| directive.words()[0] != "auth_request_set");
+        for (directive, branch) in declarations {
+            let result = snippet.declare(directive, within, branch);
+            snippet.note(directive, result);
+        }
+        snippet
+    }
+
+    fn note(&mut self, directive: &Directive, result: Parsed<()>) {
+        if let (Err(error), true) = (result, self.losses.len() < LOSSES_MAX) {
+            self.losses
+                .push(format!("{}: {error}", directive.words()[0]));
+        }
+    }
+
+    fn add_branch<'d>(
+        &mut self,
+        test: &[&str],
+        body: &'d [Directive],
+        within: Block,
+        declarations: &mut Vec<(&'d Directive, Option<usize>)>,
+    ) -> Parsed<()> {
+        let split = Split::of_if(test, &self.variables)?;
+        self.branches.push(Branch {
+            split: self.reaching(Some(&split))?,
+            response: Vec::new(),
+            is_final: false,
+        });
+        for directive in body {
+            match self.run(directive, within, Some(&split)) {
+                Some(result) => self.note(directive, result),
+                None => declarations.push((directive, Some(self.branches.len() - 1))),
+            }
         }
         Ok(())
     }
 
-    /// Sets a header of responses, as `more_set_headers`.
-    pub(crate) fn set_response_header(&mut self, name: &str, value: &str) -> Parsed<()> {
-        self.replaced
-            .set(&header_name(name)?, &header_value(value)?);
+    /// A directive whose place in its block does not matter.
+    fn declare(
+        &mut self,
+        directive: &Directive,
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        let words = directive.words();
+        let is_in = |list: &str| {
+            list.split_whitespace()
+                .any(|one| one == words[0] || one.ends_with('_') && words[0].starts_with(one))
+        };
+        match (&words[..], &directive.block, within) {
+            (["map", source, name], Some(entries), Block::Http) => {
+                drop(self.variables.add_map(source, name, entries));
+            }
+            _ if is_in(UNNEEDED)
+                || within == Block::Server && is_in(SET_BY_LOCATIONS)
+                || within == Block::Http && is_in(DEFINITIONS) => {}
+            _ if is_in(HARMLESS) => {
+                if self.omissions.len() < LOSSES_MAX
+                    && self.omissions.iter().all(|known| known != words[0])
+                {
+                    self.omissions.push(words[0].to_owned());
+                }
+            }
+            _ if words[0].contains("_by_lua") => return Err("shards do not run Lua".into()),
+            // Only `error_page` and directives that are refused can lead to it.
+            (["location", name], Some(_), Block::Server) if name.starts_with('@') => {}
+            (["location", pattern @ ..], Some(body), Block::Server) if branch.is_none() => {
+                self.add_location(pattern, body)?;
+            }
+            (_, Some(_), _) | (_, _, Block::Http) => return Err(unsupported()),
+            (_, None, Block::Authorizer) => self.declare_for_authorizer(&words)?,
+            (_, None, _) => self.declare_for_requests(&words, within, branch)?,
+        }
         Ok(())
     }
 
-    fn apply(&mut self, words: &[&str]) -> Parsed<()> {
+    fn declare_for_authorizer(&mut self, words: &[&str]) -> Parsed<()> {
         match words {
-            [name, ..] if UNNEEDED.split(' ').any(|one| one == *name) => {}
-            ["proxy_set_header", name, "$remote_user"] if self.user_header.is_none() => {
-                self.user_header = Some(header_name(name)?);
+            ["proxy_set_header", name, value] => match (&*name.to_ascii_lowercase(), *value) {
+                ("x-forwarded-method" | "x-original-method", "$request_method")
+                | ("content-length", "") => Ok(()),
+                ("host", _) => Err("the URL names the host".into()),
+                _ => self.set_request_header(name, value),
+            },
+            // nginx runs it only in the location that the request has matched, so the variable stays empty.
+            ["auth_request_set", name, _] => {
+                self.variables
+                    .set(name, &Cases::always(Text::default()), &Split::all())
             }
-            ["proxy_set_header", name, value] => self.set_request_header(name, value)?,
-            ["proxy_hide_header", name] => self.hidden.remove(&header_name(name)?),
-            ["add_header", _, ""] | ["add_header", _, "", "always"] => {}
-            ["add_header", name, value, flag @ ..] if matches!(flag, [] | ["always"]) => {
-                let name = header_name(name)?.to_ascii_lowercase();
-                if name == "set-cookie" && self.added.iter().any(|earlier| earlier.name == name) {
-                    return Err("only one Set-Cookie is supported".into());
-                }
-                self.added.push(AddedHeader {
-                    name,
-                    value: header_value(value)?,
-                    is_for_errors: !flag.is_empty(),
-                });
+            ["proxy_pass_request_body", "off"] => Ok(()),
+            _ => Err(unsupported()),
+        }
+    }
+
+    fn declare_for_requests(
+        &mut self,
+        words: &[&str],
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        let split = branch.map(|at| &self.branches[at].split);
+        let answers =
+            within == Block::OwnLocation || branch.is_some_and(|at| self.branches[at].is_final);
+        let content_type = match words {
+            ["default_type", value] => Some(*value),
+            // It would follow the default type.
+            ["add_header", name, value, ..] if name.eq_ignore_ascii_case("content-type") => {
+                Some(*value)
             }
-            [_, arguments @ ..]
-                if arguments
-                    .iter()
-                    .any(|word| ["-s", "-t", "-a", "-r"].contains(word)) =>
-            {
-                return Err(unsupported());
+            _ => None,
+        };
+        let content_type = content_type.filter(|_| answers).map(|value| {
+            HeaderLine::parse(
+                Source::Replace,
+                ["content-type", value],
+                &self.variables,
+                split,
+            )
+            .map(|line| vec![line])
+        });
+        if let Some(lines) = content_type.or_else(|| headers::lines(words, &self.variables, split))
+        {
+            return lines?
+                .into_iter()
+                .try_for_each(|line| self.add_line(line, within, branch));
+        }
+        match (words, within) {
+            // nginx runs `return` before it checks the access.
+            (["deny", "all"], Block::OwnLocation) if branch.is_none() => {
+                _ = self.reply.get_or_insert(Reply::text(403, None));
             }
-            ["more_set_headers", lines @ ..] => set_all(&mut self.replaced, lines)?,
-            ["more_set_input_headers", lines @ ..] => set_all(&mut self.input, lines)?,
-            ["more_clear_headers", names @ ..] => remove_all(&mut self.replaced, names)?,
-            ["more_clear_input_headers", names @ ..] => remove_all(&mut self.input, names)?,
-            ["expires", "off"] => self.expires = Some(String::new()),
-            ["expires", time] => self.expires = Some(cache_control(time)?),
-            ["return", arguments @ ..] => drop(self.reply.get_or_insert(returned(arguments)?)),
-            _ => return Err(unsupported()),
+            _ if branch.is_some() || within == Block::OwnLocation => {
+                return Err(
+                    "a block can have only `deny all`, `return`, `rewrite`, `set` and headers"
+                        .into(),
+                );
+            }
+            (["proxy_set_header", name, "$remote_user"], _) if self.user_header.is_none() => {
+                self.user_header = Some(headers::header_name(name)?);
+            }
+            (["proxy_set_header" | "grpc_set_header", name, value], _) => {
+                self.set_request_header(name, value)?;
+            }
+            (["proxy_hide_header", name], _) => self.response.push(HeaderLine::constant(
+                Source::Hide,
+                &headers::header_name(name)?,
+                "",
+            )),
+            (["auth_request_set", name, value], Block::Location) => {
+                self.variables.set_from_authorizer(name, value)?;
+            }
+            (["proxy_ssl_server_name" | "grpc_ssl_server_name", "on"], _) => {}
+            (["proxy_ssl_name" | "grpc_ssl_name", name], Block::Location) => {
+                self.server_name = Some(values::object_name(name)?);
+            }
+            _ => self.replacements.extend(
+                headers::replacement(words, &self.variables)
+                    .unwrap_or_else(|| Err(unsupported()))?,
+            ),
+        }
+        Ok(())
+    }
+
+    fn add_line(
+        &mut self,
+        mut line: HeaderLine,
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        match (line.source, branch.map(|at| &mut self.branches[at])) {
+            (Source::Input, _) if within != Block::Location => {
+                return Err("move it to configuration-snippet".into());
+            }
+            (Source::Input, Some(branch)) => {
+                line.value = line.value.within(&branch.split.yes)?;
+                self.request.push(line);
+            }
+            (Source::Input, None) => self.request.push(line),
+            (_, Some(branch)) if within != Block::Server || branch.is_final => {
+                branch.response.push(line);
+            }
+            (_, Some(_)) => {
+                return Err(
+                    "in a block `if` without `return`, it needs configuration-snippet".into(),
+                );
+            }
+            (_, None) => self.response.push(line),
         }
         Ok(())
     }
@@ -227,167 +386,25 @@ impl Snippet {
             ["^~", path] | [path] => Pattern::start(path),
             _ => Err(unsupported()),
         }?;
-        self.locations.push((pattern, Self::of_block(body)?));
-        Ok(())
-    }
-
-    fn add_condition(&mut self, test: &[&str], body: &[Directive], within: Block) -> Parsed<()> {
-        let (test, block) = (condition::parse(test)?, Self::of_block(body)?);
-        match test {
-            // nginx has answered already.
-            _ if self.reply.is_some() => {}
-            condition::Test::Request(condition) => self.conditions.push((condition, block)),
-            condition::Test::Path(pattern) if within == Block::Server => {
-                self.early_locations.push((pattern, block));
-            }
-            condition::Test::Path(_) => {
-                return Err("move a condition on $uri to server-snippet".into());
-            }
+        let mut block = Self::of_block(body, Block::OwnLocation, &self.variables);
+        if let Some(loss) = block.losses.first() {
+            return Err(loss.clone());
         }
-        Ok(())
-    }
-
-    fn add_rewrite(
-        &mut self,
-        regex: &str,
-        target: &str,
-        flags: &[&str],
-        within: Block,
-    ) -> Parsed<()> {
-        let status = match flags {
-            ["permanent"] => 301,
-            ["redirect"] => 302,
-            [] | ["last" | "break"] if target.contains("://") => 302,
-            _ => return Err("only redirects are supported; use rewrite-target".into()),
-        };
-        let reply = redirect_with(status, regex, target).ok_or_else(|| {
-            values::invalid(target, "a constant URL, or a host with the whole path")
-        })?;
-        match within {
-            _ if self.reply.is_some() => {}
-            _ if matches_all_paths(regex) => self.reply = Some(reply),
-            Block::Server => self
-                .early_locations
-                .push((Pattern::regex(regex, false)?, Self::replying(reply))),
-            Block::Location => return Err("move a redirect of some paths to server-snippet".into()),
-        }
-        Ok(())
-    }
-
-    /// The body of `location` or `if`. It must answer its requests.
-    fn of_block(body: &[Directive]) -> Parsed<Self> {
-        let (mut block, mut denial) = (Self::default(), None);
-        for directive in body {
-            match &directive.words()[..] {
-                ["deny", "all"] => denial = Some(Reply::text(403, None)),
-                ["default_type", name] => block.set_response_header("content-type", name)?,
-                // It would follow the default type.
-                ["add_header", name, value, ..] if name.eq_ignore_ascii_case("content-type") => {
-                    block.set_response_header(name, value)?;
-                }
-                ["rewrite", regex, target, flags @ ..] => {
-                    block.add_rewrite(regex, target, flags, Block::Location)?;
-                }
-                // Shards frame the response.
-                ["add_header", name, ..] if name.eq_ignore_ascii_case("content-length") => {}
-                words @ [
-                    "return" | "add_header" | "more_set_headers" | "expires" | "access_log"
-                    | "log_not_found",
-                    ..,
-                ] => block.apply(words)?,
-                words => {
-                    return Err(format!(
-                        "{}: a block can have only `deny all`, `return`, redirects and response headers",
-                        words[0]
-                    ));
-                }
-            }
-        }
-        // nginx runs `return` before it checks the access.
+        // Without a backend, nginx looks for a file, and finds none.
+        let not_found = (!block.answers.is_empty()).then(|| Reply::text(404, None));
         block.reply = Some(
             block
                 .reply
-                .or(denial)
+                .or(not_found)
                 .ok_or("it needs `deny all` or `return`")?,
         );
-        Ok(block)
+        // Each block would keep a copy.
+        block.variables = Variables::default();
+        self.locations.push((pattern, block));
+        Ok(())
     }
 }
 
 fn unsupported() -> String {
     "the directive is not supported in this form".into()
-}
-
-fn set_all(changes: &mut HeaderChanges, lines: &[&str]) -> Parsed<()> {
-    for line in lines {
-        let (name, value) = line.split_once(':').unwrap_or((line, ""));
-        changes.set(&header_name(name.trim())?, &header_value(value)?);
-    }
-    Ok(())
-}
-
-fn remove_all(changes: &mut HeaderChanges, names: &[&str]) -> Parsed<()> {
-    for name in names {
-        changes.remove(&header_name(name.trim_end_matches([':', ' ']))?);
-    }
-    Ok(())
-}
-
-fn is_sent_by_shards(name: &str, value: &str) -> bool {
-    SENT_BY_SHARDS.iter().any(|(known, values)| {
-        known.eq_ignore_ascii_case(name)
-            && values.split(' ').any(|one| one.eq_ignore_ascii_case(value))
-    })
-}
-
-fn header_name(name: &str) -> Parsed<String> {
-    match RESERVED.iter().any(|one| one.eq_ignore_ascii_case(name)) {
-        true => Err(format!("shards set {name} themselves")),
-        false => token(name),
-    }
-}
-
-/// The Gateway API permits no repeated spaces.
-fn header_value(value: &str) -> Parsed<String> {
-    Ok(Vec::from_iter(values::literal(value)?.split_whitespace()).join(" "))
-}
-
-fn returned(arguments: &[&str]) -> Parsed<Reply> {
-    let (status, text) = match arguments {
-        [url] if url.contains("://") => return Reply::redirect(302, url),
-        [status] => (*status, None),
-        [status, text] => (*status, Some(*text)),
-        _ => return Err(unsupported()),
-    };
-    match (values::number(status)?, text) {
-        (status @ (301..=303 | 307 | 308), Some(url)) => Reply::redirect(status, url),
-        (_, Some(text)) if text.contains('$') => {
-            Err(values::invalid(text, "a text without variables"))
-        }
-        (status @ 200..600, text) => Ok(Reply::text(status, text)),
-        _ => Err(values::invalid(status, "a status from 200 to 599")),
-    }
-}
-
-fn cache_control(time: &str) -> Parsed<String> {
-    const DAY: u64 = 24 * 3600;
-    if time == "epoch" || time.starts_with('-') {
-        return Ok("no-cache".into());
-    }
-    let time = if time == "max" { "10y" } else { time };
-    let digits = time.trim_end_matches(char::is_alphabetic);
-    let unit_seconds = match &time[digits.len()..] {
-        "" | "s" => 1,
-        "m" => 60,
-        "h" => 3600,
-        "d" => DAY,
-        "w" => 7 * DAY,
-        "M" => 30 * DAY,
-        "y" => 365 * DAY,
-        _ => return Err(values::invalid(time, "a time such as 10m or 7d")),
-    };
-    Ok(format!(
-        "max-age={}",
-        u64::from(values::number(digits)?) * unit_seconds
-    ))
 }

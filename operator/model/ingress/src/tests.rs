@@ -161,9 +161,12 @@ fn an_unsupported_restriction_refuses_its_scope_until_the_loss_is_accepted() {
             Scope::Paths => (Some(Verdict::Refused), "open other"),
             Scope::Host => (Some(Verdict::Refused), "other"),
         };
-        let lost = beside_others(&json!({&name: "true"}));
+        // The annotations for TLS to backends have no effect without it.
+        let lost = beside_others(&json!({&name: "true", "backend-protocol": "HTTPS"}));
         assert_eq!((lost.verdict(&name), &*lost.served()), expected, "{name}");
-        let accepted = beside_others(&json!({&name: "true", IGNORE: format!("x, {name}")}));
+        let accepted = beside_others(
+            &json!({&name: "true", "backend-protocol": "HTTPS", IGNORE: format!("x, {name}")}),
+        );
         assert_eq!(
             (accepted.verdict(&name), &*accepted.served()),
             (Some(Verdict::Ignored), "admin open other")
@@ -179,21 +182,20 @@ fn an_invalid_restriction_keeps_its_path_from_other_rules() {
         json!({"denylist-source-range": ["10.0.0.0/8"]}),
         json!({"auth-type": "digest", "auth-secret": "users"}),
         json!({"auth-type": "basic"}),
-        json!({"auth-type": "basic", "auth-secret": "b/users"}),
-        json!({"auth-url": "https://login.example.com/check"}),
+        json!({"auth-url": "https://login.example.com/$uri"}),
         json!({"auth-url": "https://$host/admin/check"}),
         json!({"auth-url": "https://$host/oauth2/auth"}),
-        json!({"auth-url": "https://b.test/oauth2/auth"}),
-        json!({"auth-url": "http://login.a.svc/check?for=$host"}),
+        json!({"auth-url": "https://$http_x_host/oauth2/auth"}),
+        json!({"auth-url": "http://login.a.svc/check?for=$unknown"}),
         json!({"auth-url": "http://login.a.svc/a b"}),
-        json!({"configuration-snippet": "if ($http_x_role != staff) { return 403; }"}),
-        json!({"configuration-snippet": "if ($http_x_role ~ ^$) { return 403; }"}),
-        json!({"configuration-snippet": "if ($http_x_forwarded_for ~ ^10) { return 403; }"}),
-        json!({"configuration-snippet": "if ($uri ~ secret) { return 403; }"}),
+        json!({"configuration-snippet": "if ($unknown != staff) { return 403; }"}),
+        json!({"configuration-snippet": "if ($http_x_role ~ (?<=a)b) { return 403; }"}),
+        json!({"configuration-snippet": "if (-f /etc/closed) { return 403; }"}),
+        json!({"configuration-snippet": "access_by_lua_block { ngx.exit(403) }"}),
         json!({"satisfy": "Any"}),
         json!({"limit-rps": 5}),
         json!({"limit-rps": "4000000000"}),
-        json!({"rewrite-target": "/public?x=1"}),
+        json!({"rewrite-target": "/public?x=$unknown"}),
         json!({"configuration-snippet": "allow 10.0.0.0/8; deny all;"}),
         json!({"configuration-snippet": "add_header A \"b\\r\\nC: d\";"}),
         json!({"configuration-snippet": "} location /x { return 200;"}),
@@ -214,6 +216,29 @@ fn an_invalid_restriction_keeps_its_path_from_other_rules() {
             "{annotations}"
         );
     }
+}
+
+#[test]
+fn the_passwords_of_another_namespace_need_the_consent_of_the_platform() {
+    let annotations = json!({"auth-type": "basic", "auth-secret": "b/users"});
+    let converted = |permitted: &[&str]| {
+        let keys = permitted
+            .iter()
+            .map(|name| api::Kind::Secret.object("b", name));
+        let options = Options {
+            password_secrets: Some(keys.collect()),
+            ..Options::default()
+        };
+        convert(
+            &[ingress("a/admin", "a.test/", &annotations)],
+            None,
+            &options,
+        )
+    };
+    let refused = converted(&["other"]);
+    assert_eq!((&*refused.served(), refused.grants.len()), ("", 0));
+    let served = converted(&["users"]);
+    assert_eq!((&*served.served(), served.grants.len()), ("admin", 1));
 }
 
 #[test]

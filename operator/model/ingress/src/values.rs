@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use api::{Kind, ObjectKey};
 use ipnet::IpNet;
 use operator_objects::manifest::is_dns_subdomain;
 
@@ -121,12 +122,23 @@ pub(crate) fn hostname(text: &str) -> Parsed<String> {
     checked(text, is_valid, "a hostname in lower case, without a port")
 }
 
-/// The name in `NAME` or `NAMESPACE/NAME`. By default, ingress-nginx also refuses other namespaces.
-pub(crate) fn local_secret(text: &str, namespace: &str) -> Parsed<String> {
-    match text.split_once('/') {
-        None => object_name(text),
-        Some((owner, name)) if owner == namespace => object_name(name),
-        Some(_) => Err(invalid(text, "a Secret in the namespace of the Ingress")),
+/// The Secret in `NAME` or `NAMESPACE/NAME`. One of another namespace must be `listed` in a value of the chart, unless there is no list.
+pub(crate) fn secret(
+    text: &str,
+    own: &str,
+    listed: Option<&[ObjectKey]>,
+    chart_value: &str,
+) -> Parsed<ObjectKey> {
+    let (namespace, name) = text.split_once('/').unwrap_or((own, text));
+    let key = Kind::Secret.object(&object_name(namespace)?, &object_name(name)?);
+    match namespace == own || listed.is_none_or(|listed| listed.contains(&key)) {
+        true => Ok(key),
+        false => Err(invalid(
+            text,
+            &format!(
+                "a Secret in the namespace of the Ingress, or one in the value {chart_value} of the chart"
+            ),
+        )),
     }
 }
 
@@ -161,4 +173,21 @@ impl<'a> Url<'a> {
             rest,
         })
     }
+}
+
+/// A time of nginx with one unit.
+pub(crate) fn seconds(time: &str) -> Parsed<u64> {
+    const DAY: u64 = 24 * 3600;
+    let digits = time.trim_end_matches(char::is_alphabetic);
+    let unit_seconds = match &time[digits.len()..] {
+        "" | "s" => 1,
+        "m" => 60,
+        "h" => 3600,
+        "d" => DAY,
+        "w" => 7 * DAY,
+        "M" => 30 * DAY,
+        "y" => 365 * DAY,
+        _ => return Err(invalid(time, "a time such as 10m or 7d")),
+    };
+    Ok(u64::from(number(digits)?) * unit_seconds)
 }

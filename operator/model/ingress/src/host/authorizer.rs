@@ -1,17 +1,28 @@
 //! Finds the Service behind each `auth-url`.
 
-use serde_json::{Value, json};
+use api::{Kind, ObjectKey};
 
 use super::{Host, Location, Target};
 use crate::annotations::lose;
 use crate::catalogue::Scope;
-use crate::finding::Findings;
+use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
 use crate::settings::Authorizer;
 
-const UNRESOLVED: &str = "the authorizer must be http://NAME.NAMESPACE.svc, or a plain path other than / of another Ingress; write the URL of its Service";
+const UNRESOLVED: &str = "write http://NAME.NAMESPACE.svc, another host, or a plain path other than / of an Ingress for this host";
+const EXTERNAL: &str = "shards call the host by its name, which needs the value operator.externalNames of the chart. With HTTPS, they verify its certificate";
 /// Below level 4, rules remove these headers, but only after the call.
 const FORGEABLE: &str = "with auth-tls-secret, the authorizer would get the client's own ssl-client-* headers, and must not trust them";
+
+pub(crate) enum AuthorizerBackend {
+    /// With its port.
+    Service(ObjectKey, u64),
+    External {
+        host: String,
+        port: u16,
+        has_tls: bool,
+    },
+}
 
 /// `hosts` are sorted by their names.
 pub(super) fn resolve_all(hosts: &mut [Host<'_>], findings: &mut Findings) {
@@ -26,8 +37,24 @@ pub(super) fn resolve_all(hosts: &mut [Host<'_>], findings: &mut Findings) {
                 _ if name.trim_end_matches(".cluster.local").ends_with(".svc") => {
                     of_service(name, authorizer)
                 }
-                Ok(serving) => behind_ingress(&hosts[serving], authorizer),
-                Err(_) => None,
+                Ok(serving) if serving == index => behind_ingress(&hosts[serving], authorizer),
+                serving => serving
+                    .ok()
+                    .and_then(|serving| behind_ingress(&hosts[serving], authorizer))
+                    .or_else(|| {
+                        findings.insert(source.ingress.finding(
+                            "auth-url",
+                            Verdict::Changed,
+                            EXTERNAL,
+                        ));
+                        let has_tls = !authorizer.is_clear_text;
+                        let port = authorizer.port.unwrap_or(if has_tls { 443 } else { 80 });
+                        Some(AuthorizerBackend::External {
+                            host: name.to_owned(),
+                            port,
+                            has_tls,
+                        })
+                    }),
             };
             let loss = match backend_ref {
                 Some(backend_ref) => {
@@ -35,7 +62,7 @@ pub(super) fn resolve_all(hosts: &mut [Host<'_>], findings: &mut Findings) {
                         .authorizers
                         .insert(&source.ingress.key, backend_ref);
                     hosts[index]
-                        .client_authority
+                        .client_validation
                         .filter(|_| !hosts[index].has_nginx_headers())
                         .map(|_| FORGEABLE)
                 }
@@ -47,24 +74,27 @@ pub(super) fn resolve_all(hosts: &mut [Host<'_>], findings: &mut Findings) {
                 let locations = hosts[index].locations.iter_mut();
                 for location in locations.filter(|one| one.source.ingress.key == source.ingress.key)
                 {
-                    location.target = Target::Refusal;
+                    location.target = Target::Refusal(500);
                 }
             }
         }
     }
 }
 
-fn of_service(host: &str, authorizer: &Authorizer) -> Option<Value> {
+fn of_service(host: &str, authorizer: &Authorizer) -> Option<AuthorizerBackend> {
     match Vec::from_iter(host.split('.'))[..] {
-        [name, namespace, "svc", ..] if authorizer.is_clear_text => Some(
-            json!({"name": name, "namespace": namespace, "port": authorizer.port.unwrap_or(80)}),
-        ),
+        [name, namespace, "svc", ..] if authorizer.is_clear_text => {
+            Some(AuthorizerBackend::Service(
+                Kind::Service.object(namespace, name),
+                authorizer.port.unwrap_or(80).into(),
+            ))
+        }
         _ => None,
     }
 }
 
 /// The shard calls the Service directly. So the location must pass the call on unchanged, and must not check credentials itself.
-fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<Value> {
+fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<AuthorizerBackend> {
     let path = authorizer.path.split('?').next()?;
     let is_exact = |location: &&Location<'_>| matches!(&location.pattern, Pattern::Exact(exact) if exact == path);
     let mut all = host.locations.iter();
@@ -80,10 +110,9 @@ fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<Value> {
     let is_plain = forward.rewrite.is_none()
         && !settings.security.restricts()
         && settings.upstream_host.is_none()
-        && settings.snippet.request.is_empty()
-        && settings.snippet.conditions.is_empty()
+        && location.rewrite.is_none()
+        && !settings.snippet.changes_requests()
         && matches!(authorizer.port, None | Some(80 | 443));
-    let mut backend_ref = forward.backend.reference();
-    backend_ref["namespace"] = json!(location.source.namespace());
-    is_plain.then_some(backend_ref)
+    let service = Kind::Service.object(location.source.namespace(), &forward.backend.service);
+    is_plain.then_some(AuthorizerBackend::Service(service, forward.backend.port))
 }

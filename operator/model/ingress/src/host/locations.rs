@@ -17,7 +17,7 @@ use crate::reply::Reply;
 use crate::rewrite::Rewrite;
 use crate::services::Backend;
 use crate::settings::Annotated;
-use crate::snippet::Snippet;
+use crate::snippet::{Block, Snippet};
 
 pub(crate) struct Location<'a> {
     pub(crate) source: &'a Annotated<'a>,
@@ -27,6 +27,8 @@ pub(crate) struct Location<'a> {
     pub(crate) target: Target<'a>,
     /// The block of a snippet that defines it.
     pub(crate) block: Option<&'a Snippet>,
+    /// `rewrite-target`, if it needs an action.
+    pub(crate) rewrite: Option<Box<Snippet>>,
     /// Whether a GRPCRoute serves it, if it forwards.
     pub(crate) has_grpc_route: bool,
 }
@@ -34,8 +36,8 @@ pub(crate) struct Location<'a> {
 pub(crate) enum Target<'a> {
     Forward(Forward<'a>),
     Reply(Reply),
-    /// A restriction is lost, so the location answers 500.
-    Refusal,
+    /// A restriction is lost, so the location answers with this status.
+    Refusal(u32),
 }
 
 pub(crate) struct Forward<'a> {
@@ -50,8 +52,9 @@ impl<'a> Location<'a> {
             source,
             path: None,
             pattern: Pattern::root(),
-            target: Target::Refusal,
+            target: Target::Refusal(500),
             block: None,
+            rewrite: None,
             has_grpc_route: false,
         }
     }
@@ -63,6 +66,7 @@ impl<'a> Location<'a> {
             pattern,
             target: Target::Reply(reply),
             block: None,
+            rewrite: None,
             has_grpc_route: false,
         }
     }
@@ -75,6 +79,17 @@ impl<'a> Location<'a> {
             block: Some(block),
             ..Self::replying(source, pattern.clone(), block.reply.clone()?)
         })
+    }
+
+    /// The snippets of its block, in their order.
+    pub(crate) fn snippets<'s>(&'s self, config: &'s Config) -> Vec<&'s Snippet> {
+        match self.path {
+            Some(_) => [&self.source.paths.snippet, &config.location]
+                .into_iter()
+                .chain(self.rewrite.as_deref())
+                .collect(),
+            None => Vec::from_iter(self.block),
+        }
     }
 
     pub(crate) fn is_challenge(&self) -> bool {
@@ -100,22 +115,12 @@ pub(super) fn of_host<'a>(
     let snippets = [(host.owner(), &config.server)]
         .into_iter()
         .chain(host.snippet);
-    let blocks = |of: fn(&'a Snippet) -> &'a [(Pattern, Snippet)]| {
-        snippets.clone().flat_map(move |(source, snippet)| {
-            of(snippet)
-                .iter()
-                .filter_map(move |block| Location::of_block(source, block))
-        })
-    };
-    let mut locations = Vec::from_iter(blocks(|snippet| &snippet.early_locations));
-    let early = Vec::from_iter(locations.iter().map(|location| location.pattern.clone()));
     if let Some((source, snippet)) = host.snippet
         && let Some(reply) = &snippet.reply
     {
-        locations.push(Location::replying(source, Pattern::root(), reply.clone()));
-        remove_duplicates(&mut locations, findings);
-        return in_order(locations, &early);
+        return vec![Location::replying(source, Pattern::root(), reply.clone())];
     }
+    let mut locations = Vec::new();
     let app_root = super::oldest_setting(
         &host.ingresses,
         "app-root",
@@ -126,7 +131,12 @@ pub(super) fn of_host<'a>(
         app_root
             .map(|(source, reply)| Location::replying(source, Pattern::Exact("/".into()), reply)),
     );
-    locations.extend(blocks(|snippet| &snippet.locations));
+    locations.extend(snippets.flat_map(|(source, snippet)| {
+        snippet
+            .locations
+            .iter()
+            .filter_map(move |block| Location::of_block(source, block))
+    }));
     let paths = paths_of(host);
     let is_regex_host = paths.iter().any(|(source, path)| {
         source.host.uses_regex || source.paths.rewrite_target(path).is_some()
@@ -134,24 +144,12 @@ pub(super) fn of_host<'a>(
     locations.extend(
         paths
             .into_iter()
-            .filter_map(|(source, path)| of_path(source, path, is_regex_host, findings)),
+            .filter_map(|(source, path)| of_path(host, (source, path), is_regex_host, findings)),
     );
     remove_duplicates(&mut locations, findings);
-    locations.extend(implicit_root(host, &locations));
+    locations.extend(implicit_root(host, config, &locations));
     attach_canaries(host.name, host.options, &mut locations, canaries, findings);
     locations.extend(slash_redirects(&locations));
-    in_order(locations, &early)
-}
-
-/// The first locations have the `early` patterns. In a route, an exact path would win over them, so it goes if they match it.
-fn in_order<'a>(mut locations: Vec<Location<'a>>, early: &[Pattern]) -> Vec<Location<'a>> {
-    locations.retain(|location| match &location.pattern {
-        own @ Pattern::Exact(path) => early
-            .iter()
-            .find(|pattern| pattern.matches(path))
-            .is_none_or(|first| first == own),
-        _ => true,
-    });
     locations.sort_by_cached_key(|location| Reverse(sort_key(location)));
     locations
 }
@@ -169,7 +167,7 @@ pub(super) fn of_refused_host<'a>(host: &Host<'a>) -> Vec<Location<'a>> {
             .text
             .strip_prefix(crate::config::ACME)?
             .strip_prefix('/')?;
-        let location = of_path(source, path, false, &mut Findings::new())
+        let location = of_path(host, (source, path), false, &mut Findings::new())
             .filter(|_| is_token(token) && !source.restricts())?;
         Some(Location {
             pattern: Pattern::Exact(path.text.clone()),
@@ -208,18 +206,23 @@ fn paths_of<'a>(host: &Host<'a>) -> Vec<(&'a Annotated<'a>, &'a Path)> {
 }
 
 /// ingress-nginx applies the redirect of the oldest Ingress to the paths that no Ingress has.
-fn implicit_root<'a>(host: &Host<'a>, locations: &[Location<'a>]) -> Option<Location<'a>> {
+fn implicit_root<'a>(
+    host: &Host<'a>,
+    config: &'a Config,
+    locations: &[Location<'a>],
+) -> Option<Location<'a>> {
     let oldest = host.owner();
     // The conditions of the server apply to these paths too.
-    let not_found = host
-        .snippet
-        .filter(|(_, snippet)| !snippet.conditions.is_empty())
-        .map(|_| Reply::text(404, None));
+    let has_answers = host
+        .server_snippets(config)
+        .any(|snippet| !snippet.answers.is_empty());
+    let not_found = (has_answers && host.can_have_actions()).then(|| Reply::text(404, None));
     let is_free = locations.iter().all(|one| one.pattern != Pattern::root());
     let reply = oldest
         .paths
         .reply
         .clone()
+        .filter(|reply| *reply != Reply::ByAction)
         .or_else(|| crate::rewrite::redirect("/", oldest.paths.rewrite_target.as_deref()?))
         .or(not_found)
         .filter(|_| is_free && oldest.refused == Scope::Nothing)?;
@@ -228,8 +231,8 @@ fn implicit_root<'a>(host: &Host<'a>, locations: &[Location<'a>]) -> Option<Loca
 
 /// `None` if no request can match the path.
 fn of_path<'a>(
-    source: &'a Annotated<'a>,
-    path: &'a Path,
+    host: &Host<'a>,
+    (source, path): (&'a Annotated<'a>, &'a Path),
     is_regex_host: bool,
     findings: &mut Findings,
 ) -> Option<Location<'a>> {
@@ -261,6 +264,8 @@ fn of_path<'a>(
             "the path has no group, so the variables of rewrite-target are empty, as in ingress-nginx",
         );
     }
+    let mut rewrite = None;
+    let is_missing = |backend: &Backend| host.options.has_all_services && !backend.is_known;
     let (pattern, target) = match (pattern, &path.backend) {
         (Err(error), _) if is_regex_host => {
             let covering = Pattern::covering(&regex);
@@ -271,19 +276,47 @@ fn of_path<'a>(
                     covering.literal()
                 ),
             );
-            (covering, Target::Refusal)
+            (covering, Target::Refusal(500))
         }
         (Err(error), _) => {
             report(Verdict::Omitted, &error);
             return None;
         }
-        (Ok(pattern), _) if source.refused != Scope::Nothing => (pattern, Target::Refusal),
+        (Ok(pattern), _) if source.refused != Scope::Nothing => {
+            (pattern, Target::Refusal(source.refusal_status))
+        }
         (Ok(pattern), backend) => match (&source.paths.reply, backend) {
             (Some(reply), _) => (pattern, Target::Reply(reply.clone())),
-            (None, Ok(backend)) => (pattern, forward(source, path, backend, findings)),
+            (None, Ok(backend))
+                if host.options.is_exact()
+                    && is_missing(backend)
+                    && source.paths.default_backend.is_none() =>
+            {
+                let message = format!(
+                    "there is no Service {} with the port {}; add it. The path answers 503",
+                    backend.service, backend.port
+                );
+                report(Verdict::Omitted, &message);
+                (pattern, Target::Reply(Reply::text(503, None)))
+            }
+            (None, Err(error)) if host.options.is_exact() && path.has_resource => {
+                report(Verdict::Omitted, &format!("{error}. The path answers 404"));
+                (pattern, Target::Reply(Reply::text(404, None)))
+            }
+            (None, Ok(backend)) => {
+                let backend = source
+                    .paths
+                    .default_backend
+                    .as_ref()
+                    .filter(|_| is_missing(backend))
+                    .unwrap_or(backend);
+                let target;
+                (target, rewrite) = forward(host, (source, path), backend, findings);
+                (pattern, target)
+            }
             (None, Err(error)) => {
                 report(Verdict::Refused, &format!("{error}. The path answers 500"));
-                (pattern, Target::Refusal)
+                (pattern, Target::Refusal(500))
             }
         },
     };
@@ -293,37 +326,56 @@ fn of_path<'a>(
         pattern,
         target,
         block: None,
+        rewrite,
         has_grpc_route: false,
     })
 }
 
+/// Also returns [`Location::rewrite`].
 fn forward<'a>(
-    source: &Annotated<'_>,
-    path: &Path,
+    host: &Host<'_>,
+    (source, path): (&Annotated<'_>, &Path),
     backend: &'a Backend,
     findings: &mut Findings,
-) -> Target<'a> {
-    if let Some(reply) = source
-        .paths
-        .rewrite_target(path)
-        .and_then(|target| crate::rewrite::redirect(&path.text, target))
-    {
-        return Target::Reply(reply);
+) -> (Target<'a>, Option<Box<Snippet>>) {
+    let forward = |rewrite| {
+        Target::Forward(Forward {
+            backend,
+            rewrite,
+            canary: None,
+        })
+    };
+    let (Some(target), before) = (source.paths.rewrite_target(path), &source.paths.snippet) else {
+        return (forward(None), None);
+    };
+    // After a `break` of the snippet, nginx skips the annotation.
+    let simple = Some(target).filter(|_| before.rewrites.is_empty());
+    if let Some(reply) = simple.and_then(|target| crate::rewrite::redirect(&path.text, target)) {
+        return (Target::Reply(reply), None);
     }
-    let rewrite = source
-        .paths
-        .rewrite_target(path)
-        .map(|target| Rewrite::new(&path.text, target));
-    if let Some(Err(error)) = &rewrite
-        && lose(&source.ingress, "rewrite-target", error, findings) != Scope::Nothing
-    {
-        return Target::Refusal;
+    let error = match Rewrite::new(&path.text, target) {
+        Ok(rewrite) if simple.is_some() => return (forward(Some(rewrite)), None),
+        Err(error) if !host.can_have_actions() => error,
+        _ => {
+            let mut snippet = Box::new(before.continued());
+            match snippet.add_rewrite(
+                [&format!("(?i)^{}", path.text), target],
+                &["break"],
+                Block::Location,
+                None,
+            ) {
+                Ok(()) if simple.is_some() && snippet.rewrites.is_empty() => {
+                    return (Target::Reply(Reply::ByAction), Some(snippet));
+                }
+                Ok(()) => return (forward(None), Some(snippet)),
+                Err(error) => error,
+            }
+        }
+    };
+    match lose(&source.ingress, "rewrite-target", &error, findings) {
+        Scope::Nothing => (forward(None), None),
+        _ => (Target::Refusal(500), None),
     }
-    Target::Forward(Forward {
-        backend,
-        rewrite: rewrite.and_then(Result::ok),
-        canary: None,
-    })
 }
 
 /// Of equal patterns, the first one stays. A refusal for an invalid expression stands for other paths, so it is no duplicate.

@@ -56,10 +56,14 @@ pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output<'_>) -
             }));
         }
     }
+    let validation = host.client_validation.map(|validation| {
+        let secret = &validation.authority;
+        json!({"caCertificateRefs": [secret_ref((&secret.namespace, &secret.name))], "mode": (!validation.is_in_handshake).then_some("AllowInsecureFallback")})
+    });
     let spec = json!({
         "gatewayClassName": options.gateway_class,
         "listeners": listeners,
-        "tls": {"frontend": {"default": {"validation": {"caCertificateRefs": [host.client_authority.map(secret_ref)]}}}},
+        "tls": {"frontend": {"default": {"validation": validation}}},
     });
     output.add_in(
         host.namespace,
@@ -77,7 +81,7 @@ pub(super) fn add_client_policy(
     output: &mut Output<'_>,
 ) {
     let mut fields = config.client_policy.clone();
-    let forwards_leaf = host.client_authority.is_some()
+    let forwards_leaf = host.client_validation.is_some()
         && host
             .ingresses
             .iter()
@@ -87,8 +91,9 @@ pub(super) fn add_client_policy(
     }
     if host.has_nginx_headers() {
         fields["ingressNginx"] = config.request_headers.clone();
+        fields["ingressNginx"]["keepRequestID"] = json!(host.options.is_exact().then_some(true));
         let detail = if forwards_leaf { "Leaf" } else { "Names" };
-        fields["ingressNginx"]["clientCertificate"] = json!(host.client_authority.map(|_| detail));
+        fields["ingressNginx"]["clientCertificate"] = json!(host.client_validation.map(|_| detail));
     }
     fields["targetRefs"] = target_refs(Kind::Gateway, gateway);
     output.add_in(

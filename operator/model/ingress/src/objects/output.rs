@@ -58,6 +58,21 @@ impl<'a> Output<'a> {
         self.add_in(&ingress.namespace, ingress, kind, name, spec)
     }
 
+    /// As [`Output::add`], for an object whose name stands for its spec.
+    pub(super) fn add_once(
+        &mut self,
+        ingress: &ObjectKey,
+        kind: Kind,
+        wanted: &str,
+        spec: Value,
+    ) -> String {
+        let name = self.naming.name(ingress, kind, wanted, &spec);
+        match self.keys.contains(&kind.object(&ingress.namespace, &name)) {
+            true => name,
+            false => self.add(ingress, kind, wanted, spec),
+        }
+    }
+
     pub(super) fn add_in(
         &mut self,
         namespace: &str,
@@ -80,7 +95,7 @@ impl<'a> Output<'a> {
             name = next;
         }
         let group = kind.info().group;
-        let version = if group == GATEWAY_GROUP {
+        let version = if [GATEWAY_GROUP, ""].contains(&group) {
             "v1"
         } else {
             "v1alpha1"

@@ -6,11 +6,12 @@ use api::Kind;
 use serde_json::{Value, json};
 
 use super::output::Output;
-use super::rules::{Rules, redirect_filter};
+use super::rules::{Purpose, Rules, redirect_filter};
 use crate::config::Config;
 use crate::host::{Host, Location};
 use crate::names::Naming;
 use crate::settings::Annotated;
+use crate::values::Parsed;
 
 /// The limit of the Gateway API for one route.
 const RULES_MAX: usize = 16;
@@ -38,23 +39,19 @@ enum Treatment {
 
 impl<'a> Routes<'a> {
     /// Adds the routes for locations of the Ingress, each of which comes with its match.
-    pub(super) fn add(self, locations: &[(&Location<'a>, &Value)], output: &mut Output<'_>) {
+    pub(super) fn add(
+        self,
+        locations: &[(&Location<'a>, &Value)],
+        output: &mut Output<'_>,
+    ) -> Parsed<()> {
         let mut writer = self.rules();
         let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
         for (location, path_match) in locations {
-            let (rules, path_matches) = groups.entry(self.treatment(location)).or_default();
-            rules.push(writer.of_location(location, path_match, output));
-            path_matches.push(*path_match);
-            let of_methods = writer.of_methods(location, path_match, output);
-            if !of_methods.is_empty() {
-                groups
-                    .entry(Treatment::Reply)
-                    .or_default()
-                    .0
-                    .push(of_methods);
-            }
+            let (rules, members) = groups.entry(self.treatment(location)).or_default();
+            rules.push(writer.of_location(location, path_match, output)?);
+            members.push((*location, *path_match));
         }
-        for (treatment, (rules, path_matches)) in groups {
+        for (treatment, (rules, members)) in groups {
             let Treatment::Forward {
                 kind,
                 skips_authentication,
@@ -72,7 +69,8 @@ impl<'a> Routes<'a> {
                     names = self.add_routes(kind, "", Some(443), rules.clone(), output);
                 }
                 // Any client can send the header, which must not replace its certificate.
-                if self.config.trusts_scheme && self.host.client_authority.is_none() {
+                if self.host.can_be_offloaded(self.config) && self.host.client_validation.is_none()
+                {
                     names.extend(self.add_routes(
                         kind,
                         "-offloaded",
@@ -81,12 +79,19 @@ impl<'a> Routes<'a> {
                         output,
                     ));
                 }
-                self.add_https_redirect(&path_matches, output);
+                let filters =
+                    writer.snippet_filters(Purpose::HttpsRedirect(members[0].0), output)?;
+                self.add_https_redirect(
+                    &Vec::from_iter(members.iter().map(|(_, path_match)| *path_match)),
+                    &filters,
+                    output,
+                );
             }
             for name in names {
                 self.add_policies((kind, &name), skips_authentication, output);
             }
         }
+        Ok(())
     }
 
     pub(super) fn add_refusals<'v>(
@@ -98,18 +103,21 @@ impl<'a> Routes<'a> {
         let rules = Vec::from_iter(
             path_matches
                 .into_iter()
-                .map(|path_match| vec![writer.refusal(path_match, output)]),
+                .map(|path_match| vec![writer.refusal(500, path_match, output)]),
         );
         self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
     }
 
     /// Adds the routes for `from-to-www-redirect` and `ssl-passthrough`.
-    pub(super) fn add_for_whole_host(self, output: &mut Output<'_>) {
+    pub(super) fn add_for_whole_host(self, output: &mut Output<'_>) -> Parsed<()> {
         if let Some(name) = &self.host.redirected_name {
             let redirect = redirect_filter(
                 &json!({"hostname": self.host.name, "statusCode": self.config.redirect_status}),
             );
-            let spec = json!({"parentRefs": [self.parent_ref(None)], "hostnames": [name], "rules": [{"filters": [redirect]}]});
+            let [actions, _, response] = self
+                .rules()
+                .snippet_filters(Purpose::HostRedirect, output)?;
+            let spec = json!({"parentRefs": [self.parent_ref(None)], "hostnames": [name], "rules": [{"filters": [actions, response, redirect]}]});
             output.add(
                 &self.source.ingress.key,
                 Kind::HttpRoute,
@@ -129,13 +137,13 @@ impl<'a> Routes<'a> {
             }
             .add_routes(Kind::TlsRoute, "", Some(443), vec![vec![rule]], output);
         }
+        Ok(())
     }
 
     fn treatment(self, location: &Location<'_>) -> Treatment {
         let Some(path) = location.path.filter(|_| location.forward().is_some()) else {
             return Treatment::Reply;
         };
-        let is_in = |starts: &[String]| starts.iter().any(|start| path.text.starts_with(start));
         let settings = &self.source.paths;
         let redirects =
             settings.force_ssl_redirect || (settings.ssl_redirect && self.host.wants_tls);
@@ -145,18 +153,28 @@ impl<'a> Routes<'a> {
             } else {
                 Kind::HttpRoute
             },
-            skips_authentication: is_in(&self.config.without_authentication),
-            permits_http: !redirects || is_in(&self.config.without_redirect),
+            skips_authentication: self.config.skips_authentication(&path.text),
+            permits_http: !redirects
+                || self
+                    .config
+                    .without_redirect
+                    .iter()
+                    .any(|start| path.text.starts_with(start)),
         }
     }
 
-    fn add_https_redirect(self, path_matches: &[&Value], output: &mut Output<'_>) {
+    fn add_https_redirect(
+        self,
+        path_matches: &[&Value],
+        [actions, _, response]: &[Option<Value>; 3],
+        output: &mut Output<'_>,
+    ) {
         let redirect =
             redirect_filter(&json!({"scheme": "https", "statusCode": self.config.redirect_status}));
         // A route can have 128 matches.
         let rules = path_matches.chunks(128 / RULES_MAX).map(|paths| {
             let matches = Vec::from_iter(paths.iter().map(|path| json!({"path": path})));
-            vec![json!({"matches": matches, "filters": [redirect]})]
+            vec![json!({"matches": matches, "filters": [actions, response, redirect]})]
         });
         self.add_routes(
             Kind::HttpRoute,
@@ -177,19 +195,14 @@ impl<'a> Routes<'a> {
         let mut security = if skips_authentication {
             settings.security.policy_without_authentication()
         } else {
-            let backend_ref = self
-                .host
-                .authorizers
-                .get(key)
-                .cloned()
-                .map(|mut backend_ref| {
-                    let text = |field: &str| backend_ref[field].as_str().unwrap_or_default();
-                    let service = Kind::Service.object(text("namespace"), text("name"));
-                    backend_ref["namespace"] =
-                        json!(output.refer(key, Kind::SecurityPolicy, service));
-                    backend_ref
-                });
-            settings.security.policy(backend_ref.as_ref())
+            let authorizer = self.host.authorizers.get(key);
+            let backend_ref =
+                authorizer.map(|backend| super::authorizer::backend_ref(key, backend, output));
+            let mut policy = settings.security.policy(backend_ref.as_ref());
+            if let Some(secret) = settings.security.password_secret.clone() {
+                policy["basicAuth"]["secretRef"] = json!({"name": secret.name, "namespace": output.refer(key, Kind::SecurityPolicy, secret.clone())});
+            }
+            policy
         };
         if !self.config.blocked.is_empty() {
             let own = crate::services::items(&security["clientIPs"]["deny"])

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use api::Kind;
 use serde_json::{Value, json};
 
+use super::actions::{Actions, Place};
+use super::blocks::Blocks;
 use super::output::Output;
 use crate::config::Config;
-use crate::headers::HeaderChanges;
 use crate::host::{Forward, Host, Location, Target};
 use crate::names::Naming;
 use crate::reply::Reply;
 use crate::settings::Annotated;
-use crate::snippet::{Condition, ResponseHeaders, Snippet};
+use crate::snippet::{HeaderLine, Source};
+use crate::values::Parsed;
 
 /// ingress-nginx sets these headers, so backends trust them. From level 4 on, the ClientPolicy replaces them.
 const CERTIFICATE_HEADERS: [&str; 4] = [
@@ -31,6 +33,16 @@ pub(super) struct Rules<'a> {
     name: String,
     /// The names of the RouteFilters so far, by their specs.
     route_filters: BTreeMap<String, String>,
+}
+
+/// What a rule does with the requests that no snippet answers.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose<'l, 'a> {
+    Forward(&'l Location<'a>),
+    Reply(&'l Location<'a>),
+    HttpsRedirect(&'l Location<'a>),
+    /// `from-to-www-redirect`, which has a server of its own.
+    HostRedirect,
 }
 
 pub(super) fn redirect_filter(redirect: &Value) -> Value {
@@ -58,114 +70,58 @@ impl<'a> Rules<'a> {
         location: &Location<'a>,
         path_match: &Value,
         output: &mut Output<'_>,
-    ) -> Vec<Value> {
-        let allows_underscores = self.config.request_headers["allowUnderscores"] == true;
-        // They stay in one route with the rules of a canary, so that their order decides.
-        let of_header = |condition: &Condition| match condition {
-            Condition::Header { name, expression } => {
-                // In nginx, both spellings are one variable.
-                let other = Some(name.replace('-', "_"))
-                    .filter(|other| allows_underscores && other != name);
-                Vec::from_iter([name].into_iter().chain(&other).map(|name| json!({"path": path_match, "headers": [{"type": "RegularExpression", "name": name, "value": expression}]})))
-            }
-            Condition::Methods(_) => Vec::new(),
-        };
-        let mut rules = self.of_conditions(location, of_header, output);
-        match &location.target {
-            Target::Refusal => rules.push(self.refusal(path_match, output)),
+    ) -> Parsed<Vec<Value>> {
+        let mut rules = match &location.target {
+            Target::Refusal(status) => vec![self.refusal(*status, path_match, output)],
             Target::Reply(reply) => {
-                let matches = json!([{"path": path_match}]);
-                rules.push(self.replying(location, None, reply, &matches, output));
+                let filters = self.snippet_filters(Purpose::Reply(location), output)?;
+                let filters = Vec::from_iter(
+                    filters
+                        .into_iter()
+                        .chain([self.reply_filter(reply, output)]),
+                );
+                vec![json!({"matches": [{"path": path_match}], "filters": filters})]
             }
             Target::Forward(forward) => {
-                let response_filters = self.response_filters(location, None, output);
-                rules.extend(self.forwarding(
-                    forward,
+                let filters = self.snippet_filters(Purpose::Forward(location), output)?;
+                self.forwarding(
+                    (location, forward),
                     Some(path_match).filter(|_| !location.has_grpc_route),
-                    response_filters,
+                    filters,
                     output,
-                ));
+                )
             }
-        }
+        };
         if let (Some(path), Naming::Derived { .. }) = (location.path, output.naming) {
             for (number, rule) in rules.iter_mut().enumerate() {
                 rule["name"] = json!(api::ingress::rule_name(&path.field, number));
             }
         }
-        rules
+        Ok(rules)
     }
 
-    /// The rules for conditions on the method. They win over all other rules of their path, so they need no policies, as in nginx.
-    pub(super) fn of_methods(
+    pub(super) fn refusal(
         &mut self,
-        location: &Location<'a>,
+        status: u32,
         path_match: &Value,
         output: &mut Output<'_>,
-    ) -> Vec<Value> {
-        let matches = |condition: &Condition| match condition {
-            Condition::Methods(names) => Vec::from_iter(
-                names
-                    .iter()
-                    .map(|name| json!({"path": path_match, "method": name})),
-            ),
-            Condition::Header { .. } => Vec::new(),
-        };
-        self.of_conditions(location, matches, output)
-    }
-
-    /// A rule for each condition that has `matches`.
-    fn of_conditions(
-        &mut self,
-        location: &Location<'a>,
-        matches: impl Fn(&Condition) -> Vec<Value>,
-        output: &mut Output<'_>,
-    ) -> Vec<Value> {
-        let conditions = self
-            .host
-            .conditions(self.config, location)
-            .filter(|_| !matches!(location.target, Target::Refusal));
-        let rules = conditions.filter_map(|(condition, block)| {
-            let matches = Some(matches(condition)).filter(|all| !all.is_empty())?;
-            Some(self.replying(
-                location,
-                Some(block),
-                block.reply.as_ref()?,
-                &json!(matches),
-                output,
-            ))
-        });
-        rules.collect()
-    }
-
-    fn replying(
-        &mut self,
-        location: &Location<'_>,
-        condition: Option<&Snippet>,
-        reply: &Reply,
-        matches: &Value,
-        output: &mut Output<'_>,
     ) -> Value {
-        let [always, on_success] = self.response_filters(location, condition, output);
-        json!({"matches": matches, "filters": [always, on_success, self.reply_filter(reply, output)]})
-    }
-
-    pub(super) fn refusal(&mut self, path_match: &Value, output: &mut Output<'_>) -> Value {
-        json!({"matches": [{"path": path_match}], "filters": [self.reply_filter(&Reply::refusal(), output)]})
+        json!({"matches": [{"path": path_match}], "filters": [self.reply_filter(&Reply::refusal(status), output)]})
     }
 
     /// The rules of a GRPCRoute have no `path_match`.
     fn forwarding(
         &mut self,
-        forward: &Forward<'_>,
+        (location, forward): (&Location<'_>, &Forward<'_>),
         path_match: Option<&Value>,
-        [always, on_success]: [Option<Value>; 2],
+        [actions, request, response]: [Option<Value>; 3],
         output: &mut Output<'_>,
     ) -> Vec<Value> {
         let settings = &self.source.paths;
         let filters = [
-            self.request_filter(forward),
-            always,
-            on_success,
+            actions,
+            request,
+            response,
             settings
                 .upstream_host
                 .as_ref()
@@ -175,12 +131,22 @@ impl<'a> Rules<'a> {
             }),
         ];
         let kind = path_match.map_or(Kind::GrpcRoute, |_| Kind::HttpRoute);
+        let mut session = settings.session_persistence.clone();
+        if self.host.options.is_exact() && !session.is_null() && session["cookie"]["path"].is_null()
+        {
+            // No browser would return a cookie whose path is an expression.
+            let is_literal =
+                !matches!(location.pattern, crate::pattern::Pattern::Expression { .. });
+            session["cookie"]["path"] = json!(
+                Some(location.pattern.literal()).filter(|path| is_literal && !path.contains(';'))
+            );
+        }
         let rule = |header: Option<&Value>, backend_refs: &[&Value]| {
             json!({
                 "matches": [{"path": path_match, "headers": [header]}],
                 "filters": filters,
                 "backendRefs": backend_refs,
-                "sessionPersistence": settings.session_persistence,
+                "sessionPersistence": session,
             })
         };
         let mut main_ref = forward.backend.reference();
@@ -210,7 +176,11 @@ impl<'a> Rules<'a> {
         let to_main = [&main_ref];
         let conditions = canary.conditions.iter();
         let mut rules = Vec::from_iter(conditions.map(|(header, is_canary)| {
-            rule(Some(header), if *is_canary { &to_canary } else { &to_main })
+            let mut rule = rule(Some(header), if *is_canary { &to_canary } else { &to_main });
+            if *is_canary && !canary.has_sessions {
+                rule["sessionPersistence"] = Value::Null;
+            }
+            rule
         }));
         main_ref["weight"] = json!(canary.main_weight);
         canary_ref["weight"] = json!(canary.weight);
@@ -227,75 +197,154 @@ impl<'a> Rules<'a> {
         rules
     }
 
-    fn request_filter(&self, forward: &Forward<'_>) -> Option<Value> {
-        let settings = &self.source.paths;
-        let mut changes = settings.snippet.input.clone();
-        if settings.security.basic_auth.is_some() {
-            changes.remove("authorization");
-        }
-        if self.host.client_authority.is_some() && !self.host.has_nginx_headers() {
-            CERTIFICATE_HEADERS
-                .iter()
-                .for_each(|name| changes.remove(name));
-        }
-        if let (Some(prefix), Some(_)) = (&settings.forwarded_prefix, &forward.rewrite) {
-            changes.set("x-forwarded-prefix", prefix);
-        }
-        changes.extend(&self.config.location.request);
-        changes.extend(&settings.snippet.request);
-        Some(json!({"type": "RequestHeaderModifier", "requestHeaderModifier": changes.modifier()?}))
-    }
-
-    /// The filter for all responses, and the one for those that are not errors. `condition` is the block `if` that answers.
-    fn response_filters(
+    /// The actions, and the filters for the constant headers of requests and of responses.
+    pub(super) fn snippet_filters(
         &mut self,
-        location: &Location<'_>,
-        condition: Option<&Snippet>,
+        purpose: Purpose<'_, 'a>,
         output: &mut Output<'_>,
-    ) -> [Option<Value>; 2] {
+    ) -> Parsed<[Option<Value>; 3]> {
         const HSTS: &str = "strict-transport-security";
-        let (config, mut hidden) = (self.config, HeaderChanges::default());
-        for name in &config.hidden_headers {
-            hidden.remove(name);
-        }
-        let server = Vec::from_iter(
-            [&config.server]
-                .into_iter()
-                .chain(self.host.snippet.map(|(_, snippet)| snippet)),
-        );
-        let own = match location.path {
-            Some(_) => vec![&self.source.paths.snippet, &config.location],
-            None => Vec::from_iter(location.block),
+        let (config, host) = (self.config, self.host);
+        let mut blocks = Blocks {
+            http: &config.http,
+            server: Vec::new(),
+            location: Vec::new(),
+            can_have_actions: host.can_have_actions(),
         };
-        let headers = ResponseHeaders::of(
-            hidden,
-            &[&[&config.http], &server, &own, condition.as_slice()],
-        );
-        let hsts = config
+        let mut place = Place::default();
+        if let Purpose::Forward(location)
+        | Purpose::Reply(location)
+        | Purpose::HttpsRedirect(location) = purpose
+        {
+            blocks.server = host.server_snippets(config).collect();
+            blocks.location = location.snippets(config);
+            place = self.place(location);
+        }
+        let mut actions = Actions::new(&place);
+        let mut response =
+            blocks.add_responses(&mut actions, !matches!(purpose, Purpose::Forward(_)))?;
+        let request = match purpose {
+            Purpose::Forward(location) => blocks
+                .add_requests(&mut actions, &self.built_in_headers(location))
+                .modifier(),
+            _ => None,
+        };
+        if host.options.is_exact() && config.trusts_scheme {
+            match purpose {
+                Purpose::HttpsRedirect(_) => {
+                    actions.redirect_to_forwarded_host(config.redirect_status);
+                }
+                Purpose::Forward(_)
+                    if self.source.paths.upstream_host.is_none()
+                        && self.source.paths.snippet.host.is_none() =>
+                {
+                    actions.set_forwarded_host();
+                }
+                _ => {}
+            }
+        }
+        let can_have_tls = matches!(purpose, Purpose::Forward(_) | Purpose::Reply(_))
+            && host.certificate.is_some();
+        if let Some(value) = config
             .hsts
             .as_ref()
-            .filter(|_| self.host.certificate.is_some() && !headers.of_successes.contains(HSTS));
-        let (mut always, on_success) = match self.host.has_nginx_headers() {
-            true => (headers.of_errors, headers.difference.modifier()),
-            false => (headers.of_successes, None),
-        };
-        if let Some(value) = hsts {
-            always.set(HSTS, value);
+            .filter(|_| can_have_tls && !blocks.changes(HSTS))
+        {
+            response.set(HSTS, value);
         }
-        [
-            always.modifier().map(|changes| json!({"type": "ResponseHeaderModifier", "responseHeaderModifier": changes})),
-            on_success.map(|changes| self.route_filter("headers", json!({"successHeaders": changes}), output)),
-        ]
+        Ok([
+            actions.finish().map(|spec| self.route_filter("actions", spec, output)),
+            request.map(|changes| json!({"type": "RequestHeaderModifier", "requestHeaderModifier": changes})),
+            response.modifier().map(|changes| json!({"type": "ResponseHeaderModifier", "responseHeaderModifier": changes})),
+        ])
     }
 
-    fn reply_filter(&mut self, reply: &Reply, output: &mut Output<'_>) -> Value {
+    fn place(&self, location: &Location<'a>) -> Place<'a> {
+        let (key, backend) = (
+            &self.source.ingress.key,
+            location.path.and_then(|path| path.backend.as_ref().ok()),
+        );
+        let path = location.path.map_or("", |path| &path.text);
+        Place {
+            namespace: &key.namespace,
+            ingress: &key.name,
+            service: backend.map_or("", |backend| &backend.service),
+            port: backend
+                .map(|backend| backend.port.to_string())
+                .unwrap_or_default(),
+            path,
+            server_name: Some(self.host.name)
+                .filter(|name| !name.is_empty() && !name.starts_with('*')),
+            has_authorizer: self.host.authorizers.contains_key(key)
+                && !self.config.skips_authentication(path),
+        }
+    }
+
+    /// The request headers that ingress-nginx changes because of annotations.
+    fn built_in_headers(&self, location: &Location<'_>) -> Vec<HeaderLine> {
+        let settings = &self.source.paths;
+        let mut removed = Vec::from_iter(
+            settings
+                .security
+                .basic_auth
+                .as_ref()
+                .map(|_| "authorization"),
+        );
+        if self.host.client_validation.is_some() && !self.host.has_nginx_headers() {
+            removed.extend(CERTIFICATE_HEADERS);
+        }
+        let authorizer = settings.security.authorizer.iter();
+        removed.extend(
+            authorizer
+                .flat_map(|authorizer| &authorizer.borrowed_headers)
+                .map(String::as_str),
+        );
+        let is_rewritten = location.rewrite.is_some()
+            || location
+                .forward()
+                .is_some_and(|forward| forward.rewrite.is_some());
+        let prefix = settings
+            .forwarded_prefix
+            .iter()
+            .filter(|_| is_rewritten)
+            .map(|prefix| ("x-forwarded-prefix", prefix.as_str()));
+        // The headers that `errorPages` would send, for a `default-backend` in place of a missing Service.
+        let (key, wanted) = (
+            &self.source.ingress.key,
+            location.path.and_then(|path| path.backend.as_ref().ok()),
+        );
+        let replaced = wanted.filter(|wanted| {
+            location
+                .forward()
+                .is_some_and(|forward| forward.backend != *wanted)
+        });
+        let of_error = replaced.into_iter().flat_map(|missing| {
+            [
+                ("x-code", "503"),
+                ("x-namespace", key.namespace.as_str()),
+                ("x-ingress-name", key.name.as_str()),
+                ("x-service-name", missing.service.as_str()),
+            ]
+        });
+        let lines = removed
+            .into_iter()
+            .map(|name| (name, ""))
+            .chain(prefix)
+            .chain(of_error);
+        lines
+            .map(|(name, value)| HeaderLine::constant(Source::Proxy, name, value))
+            .collect()
+    }
+
+    fn reply_filter(&mut self, reply: &Reply, output: &mut Output<'_>) -> Option<Value> {
         match reply {
-            Reply::Redirect(redirect) => redirect_filter(redirect),
-            Reply::Direct(response) => self.route_filter(
+            Reply::Redirect(redirect) => Some(redirect_filter(redirect)),
+            Reply::Direct(response) => Some(self.route_filter(
                 &response["statusCode"].to_string(),
                 json!({"directResponse": response}),
                 output,
-            ),
+            )),
+            Reply::ByAction => None,
         }
     }
 

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::settings::Settings;
 use crate::config::{CONTROLLER_LABEL, Config, header_maps, is_config_of_controller};
-use crate::finding::Findings;
+use crate::finding::{Findings, without_outdated};
 use crate::objects::document;
 
 type Data = BTreeMap<String, String>;
@@ -128,6 +128,7 @@ impl ControllerConfig {
         );
         self.findings.clear();
         self.current = Some(Config::read(own.as_ref(), &headers, &mut self.findings));
+        self.findings = without_outdated(std::mem::take(&mut self.findings));
     }
 }
 

@@ -4,8 +4,8 @@ use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::Index;
 
 use super::Served;
-use super::derive::Input;
 use super::settings::Site;
+use super::stored::Input;
 
 impl Served {
     /// The same settings and ConfigMap, for another index.
@@ -46,7 +46,7 @@ impl Served {
             inputs.extend(complete.ingresses_by_site.of(&**site).cloned());
             for input in &derived.inputs {
                 match input {
-                    Input::Service(service) => inputs.push(service.clone()),
+                    Input::Object(object) => inputs.push(object.clone()),
                     Input::Gateway(name) => {
                         let successors = complete.successors.of(name);
                         inputs.extend(

@@ -13,6 +13,7 @@ use operator_objects::spec::{Object, ObjectRef};
 use serde_json::{Value, json};
 
 use super::settings::{Settings, Site};
+use super::stored::{Input, Stored};
 use crate::Options;
 use crate::catalogue::Scope;
 use crate::config::Config;
@@ -22,23 +23,13 @@ use crate::ingress::Ingress;
 use crate::names::{Naming, gateway_name, spare_gateway_name};
 use crate::objects::{self, Generated, Output, PortUse, document};
 use crate::services::Services;
-use crate::settings::Annotated;
+use crate::settings::{Annotated, Surroundings};
 use crate::values::Parsed;
 
 /// Paths of one site. A change of one of them converts all again.
 const SITE_PATHS_MAX: usize = 4096;
 /// The age of derived objects that must lose against those of users. It is a valid date.
 pub(super) const YOUNGEST: Timestamp = Timestamp(250_000_000_000);
-
-/// What a conversion has read, beside the Ingresses of its site.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Input {
-    Service(ObjectKey),
-    /// The Ingresses for this host.
-    Host(String),
-    /// The Gateways with this name.
-    Gateway(Name),
-}
 
 /// What is kept of a conversion.
 #[derive(Debug, Default)]
@@ -77,7 +68,7 @@ impl Context<'_> {
         )]));
         let services = Services(Box::new(|namespace, name| {
             let key = ServiceKey::new(namespace, name);
-            inputs.borrow_mut().insert(Input::Service(key.object()));
+            inputs.borrow_mut().insert(Input::Object(key.object()));
             let ports = self
                 .index
                 .service(&key)
@@ -85,9 +76,19 @@ impl Context<'_> {
                 .flat_map(|service| &service.ports);
             ports.map(|port| json!({"name": port.name, "port": port.port, "targetPort": port.target_port, "protocol": port.protocol, "appProtocol": port.app_protocol})).collect()
         }));
+        let stores = Stored {
+            index: self.index,
+            inputs: &inputs,
+        };
+        let around = Surroundings {
+            config: self.config,
+            options: self.options,
+            services: &services,
+            stores: &stores,
+        };
         let mut findings = Findings::new();
         let own = self.documents_of(site);
-        let mut ingresses = self.read(&site.host, &own, &services, &mut findings);
+        let mut ingresses = self.read(&site.host, &own, around, &mut findings);
         let mut neighbours = Vec::new();
         for (host, namespace) in other_hosts(&site.host, &ingresses) {
             inputs.borrow_mut().insert(Input::Host(host.clone()));
@@ -97,7 +98,7 @@ impl Context<'_> {
             );
         }
         for (host, documents) in &neighbours {
-            ingresses.extend(self.read(host, documents, &services, &mut Findings::new()));
+            ingresses.extend(self.read(host, documents, around, &mut Findings::new()));
         }
         let (mut derived, new) = self.generate(site, &ingresses, &mut findings);
         let members = BTreeSet::from_iter(self.ingresses_by_site.of(site));
@@ -135,19 +136,19 @@ impl Context<'_> {
         self,
         host: &str,
         documents: &'d [Rc<Document>],
-        services: &Services<'_>,
+        around: Surroundings<'_>,
         findings: &mut Findings,
     ) -> Vec<Annotated<'d>> {
         let mut all = Vec::from_iter(
             documents
                 .iter()
-                .filter_map(|one| Ingress::read(one, Some(host), services, findings)),
+                .filter_map(|one| Ingress::read(one, Some(host), around.services, findings)),
         );
         all.sort_by(|a, b| a.seniority().cmp(&b.seniority()));
         let mut paths = 0;
         let fitting = all.into_iter().filter_map(|ingress| {
             let own: usize = ingress.hosts.values().map(Vec::len).sum();
-            let mut one = Annotated::read(ingress, self.config, self.options, services, findings);
+            let mut one = Annotated::read(ingress, around, findings);
             if self.index.ingress(&one.ingress.key).is_none() {
                 one.refused = if own == 0 { Scope::Host } else { Scope::Paths };
             }
@@ -275,9 +276,13 @@ impl Context<'_> {
         successor: &GatewayKey,
         findings: &mut Findings,
     ) {
-        let Some((namespace, name)) = host.client_authority else {
+        let Some(wanted) = host.client_validation else {
             return;
         };
+        let (namespace, name) = (
+            wanted.authority.namespace.as_str(),
+            wanted.authority.name.as_str(),
+        );
         let is_same = |ca: &ObjectRef| {
             ca.name == name && ca.namespace.as_deref().unwrap_or(&successor.namespace) == namespace
         };
@@ -285,9 +290,9 @@ impl Context<'_> {
             .index
             .gateway(successor)
             .and_then(|gateway| gateway.tls.validation(443));
-        if validation
-            .is_none_or(|(found, _)| found.allows_insecure || !found.ca_refs.iter().all(is_same))
-        {
+        if validation.is_none_or(|(found, _)| {
+            found.allows_insecure && wanted.is_in_handshake || !found.ca_refs.iter().all(is_same)
+        }) {
             let message = format!(
                 "Gateway {successor} has the listeners of this host; its spec.tls.frontend must require certificates of {namespace}/{name} on port 443. The host answers 500"
             );
@@ -317,7 +322,9 @@ impl Context<'_> {
                     .chain(&self.settings.client_authorities)
                     .any(|secret| *secret == Kind::Secret.object(&grant.namespace, name));
         }
+        // The conversion has refused the other Secrets with passwords.
         from["kind"] != Kind::SecurityPolicy.name()
+            || spec["to"][0]["kind"] == Kind::Secret.name()
             || self
                 .settings
                 .authorizers

@@ -29,8 +29,12 @@ pub struct Settings {
     pub authorizers: Vec<ObjectKey>,
     /// Secrets that each Ingress can use in `auth-tls-secret`.
     pub client_authorities: Vec<ObjectKey>,
+    /// Secrets that each Ingress can use in `auth-secret`.
+    pub password_secrets: Vec<ObjectKey>,
     /// Whether `ssl-passthrough` has no effect.
     pub ignores_passthrough: bool,
+    /// See [`Options::is_exact`].
+    pub is_exact: bool,
     /// For `up` and `check`: all classes are served, rules need no host, and the ConfigMap is found by its name.
     pub is_local: bool,
 }
@@ -72,6 +76,8 @@ impl Settings {
                 .map(|secret| (secret.namespace.to_string(), secret.name.to_string())),
             ignores_passthrough: self.ignores_passthrough,
             client_authorities: (!self.is_local).then(|| self.client_authorities.clone()),
+            password_secrets: (!self.is_local).then(|| self.password_secrets.clone()),
+            is_exact: self.is_exact,
             has_all_services: true,
             level,
         }

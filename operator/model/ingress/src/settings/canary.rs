@@ -15,6 +15,8 @@ pub(crate) struct Canary {
     /// For the other requests.
     pub(crate) weight: u32,
     pub(crate) main_weight: u32,
+    /// Whether the requests that a condition sends to the canary have sessions.
+    pub(crate) has_sessions: bool,
 }
 
 impl Canary {
@@ -31,7 +33,11 @@ impl Canary {
                 conditions.extend(value.map(|value| (json!({"name": name, "value": value}), true)));
             } else if annotations.has("canary-by-header-pattern") {
                 let pattern = annotations.value("canary-by-header-pattern", whole_value);
-                conditions.extend(pattern.map(|pattern| (expression(&name, &pattern), true)));
+                // After an invalid pattern, ingress-nginx reads neither the cookie nor the weight (`balancer.lua`).
+                conditions.push(pattern.map_or_else(
+                    || (expression(&name, ".+"), false),
+                    |pattern| (expression(&name, &pattern), true),
+                ));
             } else {
                 conditions.extend(
                     choices.map(|(value, is_canary)| {
@@ -56,6 +62,9 @@ impl Canary {
         let scale = total.div_ceil(WEIGHT_MAX);
         Some(Self {
             conditions,
+            has_sessions: annotations
+                .value("affinity-canary-behavior", |text| Ok(text != "legacy"))
+                .unwrap_or(true),
             weight: weight / scale,
             main_weight: (total - weight) / scale,
         })

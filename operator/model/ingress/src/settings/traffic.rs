@@ -3,14 +3,15 @@
 use serde_json::{Value, json};
 
 use crate::annotations::Annotations;
-use crate::services::Services;
+use crate::config::Config;
+use crate::services::Backend;
 use crate::values::{self, Parsed, duration, number, one_of};
 
 /// The fields of a TrafficPolicy.
 pub(super) fn traffic_policy(
     annotations: &mut Annotations<'_>,
-    compression: &Value,
-    services: &Services<'_>,
+    config: &Config,
+    default_backend: Option<&Backend>,
 ) -> Value {
     let body_size = annotations
         .value("proxy-body-size", values::size)
@@ -22,17 +23,26 @@ pub(super) fn traffic_policy(
     let per_client = annotations
         .value("limit-connections", number)
         .filter(|count| *count > 0);
+    let (rate_limits, mut pages) = (
+        rate_limits(annotations, exempt.as_deref()),
+        error_pages(annotations, default_backend),
+    );
+    let status = Some(config.limit_status.unwrap_or(503))
+        .filter(|status| *status != 429 && annotations.options.is_exact());
+    if let Some(status) = status.filter(|_| per_client.is_some() || !rate_limits.is_empty()) {
+        pages.push(json!({"statuses": [429], "statusCode": status, "contentType": "text/plain", "body": {"inline": "too many requests\n"}}));
+    }
     json!({
         "requestBody": body_size.map(|size| json!({"maxSize": size})),
         "timeouts": idle_seconds.map(|seconds| json!({"idle": duration(seconds)})),
-        "rateLimits": rate_limits(annotations, exempt.as_deref()),
+        "rateLimits": rate_limits,
         "concurrency": per_client.map(|count| json!({"perClient": count, "exceptClientIPs": exempt})),
-        "errorPages": error_pages(annotations, services),
-        "compression": compression,
+        "errorPages": pages,
+        "compression": config.compression.spec(annotations.options.level),
     })
 }
 
-fn error_pages(annotations: &mut Annotations<'_>, services: &Services<'_>) -> Vec<Value> {
+fn error_pages(annotations: &mut Annotations<'_>, default_backend: Option<&Backend>) -> Vec<Value> {
     const STATUSES_MAX: usize = 32;
     let statuses = annotations.value("custom-http-errors", |text| {
         let statuses = values::list(text, |item| {
@@ -47,10 +57,7 @@ fn error_pages(annotations: &mut Annotations<'_>, services: &Services<'_>) -> Ve
             .map(|status| number(status))
             .collect::<Parsed<Vec<_>>>()
     });
-    let namespace = annotations.namespace();
-    let Some(backend) = annotations.value("default-backend", |name| {
-        services.first_port(namespace, name)
-    }) else {
+    let Some(backend) = default_backend.map(Backend::reference) else {
         if statuses.is_some() && !annotations.has("default-backend") {
             annotations.lose(
                 "custom-http-errors",

@@ -1,118 +1,212 @@
-//! The tests of `if` that a match of a route can express.
+//! The tests of `if`, `rewrite` and `map`.
+
+use std::sync::Arc;
 
 use api::expression::Expression;
+use api::template::Variable;
 
-use crate::pattern::{Pattern, whole_value};
-use crate::values::{self, Parsed, one_of};
+use super::text::{Cases, Guard, Piece, Requests, Test, Text};
+use super::variables::Variables;
+use crate::pattern::{whole_path, whole_value};
+use crate::values::{self, Parsed};
 
-/// Those that an HTTPRoute can match.
-const METHODS: [&str; 8] = [
-    "GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "TRACE", "PATCH",
-];
-
-/// Names of headers, and starts of names.
-const SET_BY_SHARDS: &str = "connection forwarded proxy ssl-client- transfer-encoding x-forwarded- x-original-forwarded- x-real-ip x-request-id x-scheme";
-
-pub(super) enum Test {
-    Path(Pattern),
-    Request(Condition),
-}
-
+/// Divides all requests by a condition.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Condition {
-    /// One of them.
-    Methods(Vec<&'static str>),
-    Header {
-        name: String,
-        /// It must match the whole value.
-        expression: String,
-    },
+pub(crate) struct Split {
+    pub(crate) yes: Requests,
+    pub(crate) no: Requests,
+    /// For the requests of `yes`, the test whose groups are `$1` to `$9`.
+    matched: Option<Cases<Arc<Test>>>,
 }
 
-impl Condition {
-    /// The values of `block-user-agents` or `block-referers`, which are keys of a `map`.
-    pub(crate) fn of_map(name: &str, text: &str) -> Parsed<Self> {
-        let alternatives = values::list(text, |key| {
-            let key = key.trim_matches(['"', '\'']);
-            match (key.strip_prefix("~*"), key.strip_prefix('~')) {
-                (Some(regex), _) => Ok(format!("(?i:{})", whole_value(regex)?)),
-                (None, Some(regex)) => Ok(format!("(?:{})", whole_value(regex)?)),
-                (None, None) => Ok(format!("(?i:{})", regex_syntax::escape(key))),
+impl Split {
+    pub(crate) fn all() -> Self {
+        Self {
+            yes: Cases::always(()),
+            no: Cases(Vec::new()),
+            matched: None,
+        }
+    }
+
+    /// `words` follow `if`.
+    pub(super) fn of_if(words: &[&str], variables: &Variables) -> Parsed<Self> {
+        let unsupported = || {
+            "write (VARIABLE), or (VARIABLE OPERATOR VALUE) with =, !=, ~, ~*, !~ or !~*".to_owned()
+        };
+        let mut words = words.to_vec();
+        let first = words.first_mut().ok_or_else(unsupported)?;
+        *first = first.strip_prefix('(').ok_or_else(unsupported)?;
+        let last = words.last_mut().ok_or_else(unsupported)?;
+        // After a quoted value, the parenthesis is a word of its own.
+        let is_alone = *last == ")";
+        *last = last.strip_suffix(')').ok_or_else(unsupported)?;
+        let words = &words[..words.len() - usize::from(is_alone)];
+        let (variable, rest) = words
+            .strip_prefix(&[""])
+            .unwrap_or(words)
+            .split_first()
+            .ok_or_else(unsupported)?;
+        let value = variables.expand(
+            Some(variable)
+                .filter(|name| name.starts_with('$'))
+                .ok_or_else(unsupported)?,
+            None,
+        )?;
+        let (operator, operand) = match *rest {
+            [] => ("!~", "^0?$"),
+            [operator, operand] => (operator, operand),
+            _ => return Err(unsupported()),
+        };
+        let split = match operator.strip_prefix('!').unwrap_or(operator) {
+            "=" => {
+                let other = variables.expand(operand, None)?;
+                Self::by_text(
+                    &value,
+                    other
+                        .constant()
+                        .ok_or_else(|| values::invalid(operand, "a text without variables"))?,
+                )
             }
+            "~" => Self::by_regex(&value, operand, false),
+            "~*" => Self::by_regex(&value, operand, true),
+            _ => Err(unsupported()),
+        }?;
+        Ok(if operator.starts_with('!') {
+            split.negated()
+        } else {
+            split
+        })
+    }
+
+    /// A key of a `map`.
+    pub(super) fn by_key(value: &Cases, key: &str) -> Parsed<Self> {
+        let (regex, ignores_case) = regex_of_key(key);
+        Self::by_regex(value, &regex, ignores_case)
+    }
+
+    /// The keys of `block-user-agents` or `block-referers`, with commas between them.
+    pub(crate) fn by_any_key(header: &str, keys: &str) -> Parsed<Self> {
+        let alternatives = values::list(keys, |key| {
+            let (regex, ignores_case) = regex_of_key(key.trim_matches(['"', '\'']));
+            Ok(format!(
+                "(?{}:{})",
+                if ignores_case { "i" } else { "" },
+                whole_value(&regex)?
+            ))
         })?;
-        Self::of_header(name, alternatives.join("|"))
+        let pattern = alternatives.join("|");
+        Expression::new(&pattern).map_err(|error| error.to_string())?;
+        let value = Cases::always(Piece::Request(Variable::Header(header.to_owned())).into());
+        Self::by_pattern(&value, |_| Ok(pattern.clone()))
     }
 
-    fn of_header(name: &str, expression: String) -> Parsed<Self> {
-        let compiled = Expression::new(&expression).map_err(|error| error.to_string())?;
-        let mut steps_left = usize::MAX;
-        match compiled.matches("".bytes(), &mut steps_left) {
-            true => Err("a condition that holds without the header is not supported".into()),
-            false => Ok(Self::Header {
-                name: values::token(name)?,
-                expression,
-            }),
+    pub(crate) fn by_text(value: &Cases, text: &str) -> Parsed<Self> {
+        let escaped = regex_syntax::escape(text);
+        Self::by_pattern(value, |is_path| match is_path {
+            true => whole_path(&format!("^{escaped}$")),
+            false => Ok(escaped.clone()),
+        })
+    }
+
+    pub(crate) fn by_regex(value: &Cases, regex: &str, ignores_case: bool) -> Parsed<Self> {
+        Self::by_pattern(value, |is_path| {
+            let whole = if is_path {
+                whole_path(regex)
+            } else {
+                whole_value(regex)
+            }?;
+            Ok(if ignores_case {
+                format!("(?i){whole}")
+            } else {
+                whole
+            })
+        })
+    }
+
+    /// `pattern_for` learns whether the value is the path, which has escapes here and none in nginx.
+    fn by_pattern(value: &Cases, pattern_for: impl Fn(bool) -> Parsed<String>) -> Parsed<Self> {
+        let (mut yes, mut no, mut matched) = (Vec::new(), Vec::new(), Vec::new());
+        let mut patterns = [None, None];
+        for (guard, text) in &value.0 {
+            let is_path = *text == Piece::Request(Variable::Path).into();
+            let pattern: &String = match &mut patterns[usize::from(is_path)] {
+                Some(known) => known,
+                free => free.insert(pattern_for(is_path)?),
+            };
+            if let Some(constant) = text.constant() {
+                let expression = Expression::shared(pattern).map_err(|error| error.to_string())?;
+                let mut steps_left = usize::MAX;
+                let side = if expression.matches(constant.bytes(), &mut steps_left) {
+                    &mut yes
+                } else {
+                    &mut no
+                };
+                side.push((guard.clone(), ()));
+                continue;
+            }
+            let groups = regex_syntax::ParserBuilder::new()
+                .unicode(false)
+                .utf8(false)
+                .build()
+                .parse(pattern);
+            let groups = groups.map_or(0, |parsed| parsed.properties().explicit_captures_len());
+            let test = Test::new(text.clone(), pattern.clone(), groups);
+            let with = |result| guard.and(&Guard(vec![(Arc::clone(&test), result)]));
+            yes.extend(with(true).map(|guard| (guard, ())));
+            no.extend(with(false).map(|guard| (guard, ())));
+            matched.extend(with(true).map(|guard| (guard, Arc::clone(&test))));
         }
+        Ok(Self {
+            matched: (matched.len() == yes.len()).then_some(Cases(matched)),
+            yes: Cases(yes),
+            no: Cases(no),
+        })
+    }
+
+    pub(crate) fn negated(self) -> Self {
+        Self {
+            yes: self.no,
+            no: self.yes,
+            matched: None,
+        }
+    }
+
+    /// Only some requests reach the test; it does not hold for the `others`.
+    pub(super) fn within(self, outer: &Self) -> Parsed<Self> {
+        Ok(Self {
+            yes: self.yes.within(&outer.yes)?,
+            no: self.no.within(&outer.yes)?.or(outer.no.clone())?,
+            matched: self.matched,
+        })
+    }
+
+    /// As in nginx, a group that the expression lacks is empty.
+    pub(super) fn group(&self, number: usize) -> Option<Cases> {
+        let cases = self
+            .matched
+            .as_ref()
+            .filter(|_| number > 0)?
+            .0
+            .iter()
+            .map(|(guard, test)| {
+                let text = (number <= test.groups).then_some(Piece::Group(test.id, number));
+                (guard.clone(), Text(Vec::from_iter(text)))
+            });
+        Some(Cases(cases.collect()))
     }
 }
 
-/// `words` follow `if`.
-pub(super) fn parse(words: &[&str]) -> Parsed<Test> {
-    let unsupported = || {
-        "only =, ~ and ~* with $uri, $host, $request_method or $http_NAME are supported".to_owned()
-    };
-    let mut words = words.to_vec();
-    let first = words.first_mut().ok_or_else(unsupported)?;
-    *first = first.strip_prefix('(').ok_or_else(unsupported)?;
-    let last = words.last_mut().ok_or_else(unsupported)?;
-    *last = last.strip_suffix(')').ok_or_else(unsupported)?;
-    let words = words.strip_prefix(&[""]).unwrap_or(&words);
-    let [variable, operator @ ("=" | "~" | "~*"), value] =
-        *words.strip_suffix(&[""]).unwrap_or(words)
-    else {
-        return Err(unsupported());
-    };
-    let condition = match (variable, operator) {
-        ("$uri", "=") => return Pattern::exact(&values::literal(value)?).map(Test::Path),
-        ("$uri", _) => return Pattern::regex(value, operator == "~*").map(Test::Path),
-        ("$request_method", "=") => Condition::Methods(vec![one_of(value, &METHODS)?]),
-        ("$request_method", _) => {
-            let names = value
-                .trim_start_matches(['^', '('])
-                .trim_end_matches([')', '$'])
-                .split('|');
-            Condition::Methods(
-                names
-                    .map(|name| one_of(name, &METHODS))
-                    .collect::<Parsed<_>>()?,
-            )
-        }
-        ("$host", "=") => Condition::of_header(
-            "host",
-            format!(
-                r"(?i){}\.?(:[0-9]*)?",
-                regex_syntax::escape(&values::hostname(value)?)
-            ),
-        )?,
-        _ => {
-            let name = variable
-                .strip_prefix("$http_")
-                .ok_or_else(unsupported)?
-                .replace('_', "-");
-            // Shards replace these headers before they match a request.
-            if SET_BY_SHARDS
-                .split(' ')
-                .any(|own| own == name || own.ends_with('-') && name.starts_with(own))
-            {
-                return Err(format!("shards set {name} themselves"));
-            }
-            let expression = match operator {
-                "=" => regex_syntax::escape(&values::literal(value)?),
-                "~" => whole_value(value)?,
-                _ => format!("(?i){}", whole_value(value)?),
-            };
-            Condition::of_header(&name, expression)?
-        }
-    };
-    Ok(Test::Request(condition))
+impl Default for Split {
+    fn default() -> Self {
+        Self::all()
+    }
+}
+
+/// With whether it ignores case.
+fn regex_of_key(key: &str) -> (String, bool) {
+    match (key.strip_prefix("~*"), key.strip_prefix('~')) {
+        (Some(regex), _) => (regex.to_owned(), true),
+        (None, Some(regex)) => (regex.to_owned(), false),
+        (None, None) => (format!("^{}$", regex_syntax::escape(key)), true),
+    }
 }

@@ -23,6 +23,24 @@ pub(super) fn parse(text: &str) -> Parsed<Vec<Directive>> {
     block(&mut text.chars().peekable(), 0)
 }
 
+/// How many directives have one of these names, also within blocks.
+pub(super) fn count(directives: &[Directive], names: &[&str]) -> usize {
+    let of_one = |directive: &Directive| {
+        usize::from(names.contains(&directive.words[0].as_str()))
+            + count(directive.block.as_deref().unwrap_or_default(), names)
+    };
+    directives.iter().map(of_one).sum()
+}
+
+/// A brace in a string of Lua can end the block early. The snippet is refused in any case.
+fn skip_lua(text: &mut Peekable<Chars<'_>>) -> Vec<Directive> {
+    let mut depth = 1_usize;
+    while let Some(c) = text.next_if(|_| depth > 0) {
+        depth = depth + usize::from(c == '{') - usize::from(c == '}');
+    }
+    Vec::new()
+}
+
 fn block(text: &mut Peekable<Chars<'_>>, depth: usize) -> Parsed<Vec<Directive>> {
     let (mut directives, mut words) = (Vec::new(), Vec::new());
     loop {
@@ -31,10 +49,13 @@ fn block(text: &mut Peekable<Chars<'_>>, depth: usize) -> Parsed<Vec<Directive>>
             Some('#') => while text.next_if(|c| *c != '\n').is_some() {},
             Some(c) if c.is_ascii_whitespace() => {}
             Some(end @ (';' | '{')) if !words.is_empty() && depth < DEPTH_MAX => {
-                directives.push(Directive {
-                    words: std::mem::take(&mut words),
-                    block: (end == '{').then(|| block(text, depth + 1)).transpose()?,
-                });
+                let words: Vec<String> = std::mem::take(&mut words);
+                let block = match end {
+                    '{' if words[0].ends_with("_by_lua_block") => Some(skip_lua(text)),
+                    '{' => Some(block(text, depth + 1)?),
+                    _ => None,
+                };
+                directives.push(Directive { words, block });
             }
             Some('}') if words.is_empty() && depth > 0 => return Ok(directives),
             None if words.is_empty() && depth == 0 => return Ok(directives),
