@@ -4,20 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use api::Kind;
 use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, can_be_held};
 use api_admin::ObjectRef;
+use operator_objects::manifest::is_dns_subdomain;
 use operator_objects::{Document, Unused};
 use serde_json::json;
 
 use crate::client::Client;
+use crate::cluster::Cluster;
 use crate::output::Output;
 use crate::query::Id;
 use crate::tenancy::tenants_of;
-use crate::terminal::print;
+use crate::terminal::{line, one_line, print, report};
 use crate::write::{Verb, Writer};
-use crate::{check, wait};
+use crate::{check, objects, wait};
 
 /// The file in the operator's folder for objects that no other file defines.
 const FILE: &str = "applied.yaml";
@@ -27,6 +29,9 @@ pub(crate) struct Apply {
     /// Manifests; - reads standard input. Can be repeated
     #[arg(short, long, required = true, value_name = "FILE|FOLDER|-")]
     filename: Vec<PathBuf>,
+    /// The namespace of the manifests that have none [default: default]
+    #[arg(short, long, value_name = "NAMESPACE", value_parser = namespace_name)]
+    namespace: Option<String>,
     /// Serve the routes, Ingresses, RouteFilters, TrafficPolicies and BackendPolicies of each tenant in one revision
     #[arg(long)]
     batch: bool,
@@ -47,6 +52,13 @@ pub(crate) struct Apply {
 struct Batch {
     id: String,
     size: usize,
+}
+
+fn namespace_name(text: &str) -> Result<String, &'static str> {
+    let is_label = is_dns_subdomain(text) && text.len() <= 63 && !text.contains('.');
+    is_label
+        .then(|| text.to_owned())
+        .ok_or("use at most 63 lowercase letters, digits and -")
 }
 
 impl Apply {
@@ -118,8 +130,34 @@ impl Apply {
             !documents.is_empty(),
             "the input contains no objects to apply"
         );
+        self.place(client, &mut documents)?;
         documents.sort_by_cached_key(|one| (can_be_held(&one.key()), one.key()));
         Ok(documents)
+    }
+
+    /// Unlike kubectl, the command does not use the namespace of the context. It warns where the two would differ.
+    fn place(&self, client: &Client, documents: &mut [Document]) -> anyhow::Result<()> {
+        let Some(namespace) = &self.namespace else {
+            let of_context = client.cluster().map(Cluster::context_namespace);
+            if let Some(other) = of_context.filter(|name| *name != "default")
+                && documents.iter().any(objects::lacks_namespace)
+            {
+                let message = format!(
+                    "objects without a namespace go to default, not to that of the context; for that one, add -n {other}"
+                );
+                report(&line("warning:", &message));
+            }
+            return Ok(());
+        };
+        objects::place(documents, namespace);
+        let mut namespaced = documents.iter().filter(|one| !one.namespace.is_empty());
+        match namespaced.find(|one| one.namespace != *namespace) {
+            Some(other) => bail!(
+                "{} is not in the namespace {namespace}; remove its metadata.namespace, or the flag. Nothing was changed",
+                one_line(&other.key().to_string())
+            ),
+            None => Ok(()),
+        }
     }
 
     /// Makes one batch for each tenant. Its id depends only on its content, so a repeated command completes an interrupted one.

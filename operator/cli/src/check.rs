@@ -1,7 +1,6 @@
 //! `check`: finds mistakes in manifests with the operator's own validation and translation.
 
 mod certificates;
-mod foreign;
 mod ignored;
 mod ingresses;
 mod literals;

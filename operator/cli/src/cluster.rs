@@ -8,7 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
+use operator_objects::Document;
 use serde_json::Value;
+
+use crate::objects::{list, text};
 use tokio::sync::OnceCell;
 
 pub(crate) use self::lists::{Change, Listing, Lists, Position, SEGMENT, Unreadable};
@@ -52,6 +55,10 @@ impl Cluster {
         Box::pin(Pods::find(&self.client, self.namespace.as_deref())).await
     }
 
+    pub(crate) fn context_namespace(&self) -> &str {
+        self.client.default_namespace()
+    }
+
     /// The namespace that the user has named as the operator's.
     pub(crate) fn namespace(&self) -> Option<&str> {
         self.namespace.as_deref()
@@ -68,6 +75,35 @@ impl Cluster {
         let request = request.body(body.map(Value::to_string).unwrap_or_default().into_bytes())?;
         let answer = tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await?;
         answer.map_err(lists::readable)
+    }
+
+    /// All pages of a list of any kind. `url` ends where another parameter can follow.
+    pub(crate) async fn documents(
+        &self,
+        group: &str,
+        kind: &str,
+        url: &str,
+    ) -> anyhow::Result<Vec<Document>> {
+        let (mut documents, mut token) = (Vec::new(), String::new());
+        loop {
+            let query = form_urlencoded::Serializer::new(String::new())
+                .extend_pairs([("limit", "500"), ("continue", &token)])
+                .finish();
+            let page = self.request(&format!("{url}{query}"), None).await?;
+            documents.extend(list(&page["items"]).map(|item| Document {
+                line: 1,
+                group: group.into(),
+                version: "v1".into(),
+                kind: kind.into(),
+                namespace: text(&item["metadata"]["namespace"]),
+                name: text(&item["metadata"]["name"]),
+                object: item.clone(),
+            }));
+            token = text(&page["metadata"]["continue"]);
+            if token.is_empty() {
+                return Ok(documents);
+            }
+        }
     }
 
     /// Sends any request. A refusal is a [`kube::Error`] with its status.

@@ -12,6 +12,7 @@ mod diff;
 mod doctor;
 mod events;
 mod explain;
+mod foreign;
 mod get;
 mod jsonpath;
 mod links;

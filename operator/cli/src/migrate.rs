@@ -60,6 +60,9 @@ pub(crate) struct Migrate {
     /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
     #[arg(long)]
     ignore_passthrough: bool,
+    /// Answer exactly as ingress-nginx, as with the value ingress.exact of the chart
+    #[arg(long)]
+    exact: bool,
     /// Instead, send GET requests for all paths to two addresses, and list the differences. An address is HOST or HOST:HTTP_PORT,HTTPS_PORT
     #[arg(long, num_args = 2, value_names = ["OLD", "NEW"], action = clap::ArgAction::Set)]
     compare: Vec<Address>,
@@ -141,6 +144,7 @@ impl Migrate {
             shared_hosts: self.shared_hosts,
             default_certificate: self.default_certificate.clone(),
             ignores_passthrough: self.ignore_passthrough,
+            is_exact: self.exact,
             ..Options::default()
         };
         let mut conversion = convert(&input.documents, input.config_map.as_ref(), &options);

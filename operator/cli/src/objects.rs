@@ -1,7 +1,24 @@
 //! Reads the fields of objects and statuses. [pure]
 
 use api::{Kind, ObjectKey};
+use operator_objects::Document;
 use serde_json::Value;
+
+/// Whether the manifest leaves its namespace to kubectl or Kustomize.
+pub(crate) fn lacks_namespace(document: &Document) -> bool {
+    !document.namespace.is_empty() && text(&document.object["metadata"]["namespace"]).is_empty()
+}
+
+/// Sets the namespace of the manifests without one, as `kubectl --namespace` does.
+pub(crate) fn place(documents: &mut [Document], namespace: &str) {
+    let objects = documents
+        .iter_mut()
+        .filter(|one| one.object["metadata"].is_object());
+    for document in objects.filter(|one| lacks_namespace(one)) {
+        namespace.clone_into(&mut document.namespace);
+        document.object["metadata"]["namespace"] = namespace.into();
+    }
+}
 
 /// The Gateway or ListenerSet that a parentRef names. `namespace` is that of the object with the reference.
 pub(crate) fn parent_key(reference: &Value, namespace: &str) -> Option<ObjectKey> {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::client::Client;
+use crate::foreign;
 use crate::notes::notes;
 use crate::objects::{list, plain};
 use crate::output::Output;
@@ -62,10 +63,12 @@ impl Status {
         let rollbacks =
             rollbacks.map(|one| format!("{}: {}; see `shardway rollout`", one.object, one.message));
         let policies = targets::notes(&store).await.unwrap_or_default();
+        let unprotected = foreign::in_installation(&store).await.unwrap_or_default();
+        let problems = Vec::from_iter(messages(true).chain(unprotected));
         Ok(Self {
-            healthy: messages(true).next().is_none(),
+            healthy: problems.is_empty(),
             shards: shards::reports(client).await?,
-            problems: messages(true).collect(),
+            problems,
             notes: messages(false)
                 .chain(rollbacks)
                 .chain(notes(documents))

@@ -15,9 +15,10 @@ use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::Locator;
 use super::{
-    foreign, ingresses, literals, matches, merged, notices, placeholders, policies, services,
-    unserved, while_asleep,
+    ingresses, literals, matches, merged, notices, placeholders, policies, services, unserved,
+    while_asleep,
 };
+use crate::foreign;
 use crate::notes::missing_parents;
 use crate::offline::{Loaded, add_shared_address};
 
@@ -102,7 +103,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
             .iter()
             .flat_map(|route| while_asleep::without_effect(index, route)),
     );
-    warnings.extend(foreign::unprotected(
+    warnings.extend(foreign::in_manifests(
         &foreign_policies,
         &documents,
         &translation,

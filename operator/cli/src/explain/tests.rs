@@ -87,6 +87,7 @@ fn entries() -> Vec<u8> {
                 allow_headers: Vec::new(),
                 expose_headers: Vec::new(),
                 max_age_secs: 5,
+                matches_one_label: None,
             }),
         ],
         backends: vec![backend],

@@ -5,7 +5,7 @@ use api::GATEWAY_GROUP;
 use operator_envoy::{GROUP, KINDS, is_policy};
 use operator_objects::Document;
 
-use super::input::{Input, list, unique_keys};
+use super::input::{Input, unique_keys};
 use crate::cluster::Cluster;
 
 const NOTES: [&str; 2] = [
@@ -34,13 +34,13 @@ pub(super) async fn from_cluster(
 ) -> anyhow::Result<Vec<Document>> {
     let scope = namespace.map_or_else(String::new, |name| format!("/namespaces/{name}"));
     let list_kind = async |group: &str, version: &str, kind: &str, plural: &str| {
-        list(
-            cluster,
-            group,
-            kind,
-            &format!("/apis/{group}/{version}{scope}/{plural}?"),
-        )
-        .await
+        cluster
+            .documents(
+                group,
+                kind,
+                &format!("/apis/{group}/{version}{scope}/{plural}?"),
+            )
+            .await
     };
     let policies = KINDS.map(|(kind, plural)| (GROUP, "v1alpha1", kind, plural));
     let targets = [

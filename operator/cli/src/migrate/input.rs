@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, bail, ensure};
 use api::ObjectKey;
 use operator_ingress::{
-    CONTROLLER_LABEL as LABEL, header_maps, is_config_of_controller, is_ingress,
+    CONTROLLER_LABEL as LABEL, config_maps_of, header_maps, is_config_of_controller, is_ingress,
 };
 use operator_objects::Document;
 use operator_objects::spec::Ingress;
@@ -14,8 +14,6 @@ use operator_objects::spec::Ingress;
 use crate::cluster::Cluster;
 use crate::objects::{self, text};
 use crate::terminal::{line, one_line, report};
-
-const PAGE_ITEMS: &str = "500";
 
 /// A namespace and a name.
 pub(super) type NamespacedName = (String, String);
@@ -119,13 +117,7 @@ pub(super) fn from_files(
     let manifests = crate::check::read(paths)?;
     let mut documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
     if let Some(namespace) = namespace {
-        let placed = documents.iter_mut().filter(|one| {
-            one.object["metadata"].is_object() && super::metadata::lacks_namespace(one)
-        });
-        for document in placed {
-            namespace.clone_into(&mut document.namespace);
-            document.object["metadata"]["namespace"] = namespace.into();
-        }
+        objects::place(&mut documents, namespace);
     }
     let has_paths = |document: &&Document| {
         document
@@ -165,11 +157,13 @@ pub(super) async fn from_cluster(
     let scope = namespace.map_or_else(String::new, |name| format!("/namespaces/{name}"));
     let group = "networking.k8s.io";
     let ingresses = format!("/apis/{group}/v1{scope}/ingresses?");
-    let mut documents = list(cluster, group, "Ingress", &ingresses)
+    let mut documents = cluster
+        .documents(group, "Ingress", &ingresses)
         .await
         .context("list the Ingresses")?;
     documents.extend(
-        list(cluster, "", "Service", &format!("/api/v1{scope}/services?"))
+        cluster
+            .documents("", "Service", &format!("/api/v1{scope}/services?"))
             .await
             .context("list the Services")?,
     );
@@ -182,52 +176,29 @@ pub(super) async fn from_cluster(
             LABEL.0, LABEL.1
         ),
     };
-    let maps = list(cluster, "", "ConfigMap", &maps).await;
+    let maps = cluster.documents("", "ConfigMap", &maps).await;
     documents.extend(maps.context("read the ConfigMap of ingress-nginx; name it with --config-map, or convert the output of `kubectl get ingress,service -o yaml`")?);
-    for key in find_config_map(&documents, config_map)?
-        .map(header_maps)
-        .unwrap_or_default()
-    {
+    let ingresses = documents.iter().filter(|one| is_ingress(one));
+    let mut named =
+        Vec::from_iter(ingresses.flat_map(|one| config_maps_of(&one.namespace, &one.object)));
+    named.extend(
+        find_config_map(&documents, config_map)?
+            .into_iter()
+            .flat_map(header_maps),
+    );
+    for key in named {
         if documents.iter().all(|known| known.key() != key) {
             let url = format!(
                 "/api/v1/namespaces/{}/configmaps?fieldSelector=metadata.name%3D{}&",
                 key.namespace, key.name
             );
             documents.extend(
-                list(cluster, "", "ConfigMap", &url)
+                cluster
+                    .documents("", "ConfigMap", &url)
                     .await
                     .with_context(|| format!("read {key}"))?,
             );
         }
     }
     Ok(documents)
-}
-
-/// `url` ends where another parameter can follow.
-pub(super) async fn list(
-    cluster: &Cluster,
-    group: &str,
-    kind: &str,
-    url: &str,
-) -> anyhow::Result<Vec<Document>> {
-    let (mut documents, mut token) = (Vec::new(), String::new());
-    loop {
-        let query = form_urlencoded::Serializer::new(String::new())
-            .extend_pairs([("limit", PAGE_ITEMS), ("continue", &token)])
-            .finish();
-        let page = cluster.request(&format!("{url}{query}"), None).await?;
-        documents.extend(objects::list(&page["items"]).map(|item| Document {
-            line: 1,
-            group: group.into(),
-            version: "v1".into(),
-            kind: kind.into(),
-            namespace: text(&item["metadata"]["namespace"]),
-            name: text(&item["metadata"]["name"]),
-            object: item.clone(),
-        }));
-        token = text(&page["metadata"]["continue"]);
-        if token.is_empty() {
-            return Ok(documents);
-        }
-    }
 }

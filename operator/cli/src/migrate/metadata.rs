@@ -7,7 +7,7 @@ use operator_ingress::{Conversion, Generated, is_ingress, prune};
 use operator_objects::Document;
 use serde_json::{Value, json};
 
-use crate::objects::{list, text};
+use crate::objects::{lacks_namespace, list, text};
 
 /// The starts of the labels by which Helm, Argo CD, Flux and kubectl find their objects. They would delete a copy that they have not applied.
 const LABELS_OF_TOOLS: [&str; 7] = [
@@ -24,11 +24,6 @@ const EXTERNAL_DNS: [&str; 2] = [
     "external-dns.alpha.kubernetes.io/",
     "external-dns.kubernetes.io/",
 ];
-
-/// Whether the manifest leaves its namespace to kubectl or Kustomize.
-pub(super) fn lacks_namespace(document: &Document) -> bool {
-    !document.namespace.is_empty() && text(&document.object["metadata"]["namespace"]).is_empty()
-}
 
 /// Copies the metadata of each source to its objects.
 pub(super) fn copy(conversion: &mut Conversion, documents: &[Document]) {
