@@ -34,6 +34,11 @@ fn nginx_gives_the_same_answers() {
 }
 
 #[test]
+fn each_equal_setting_of_an_ingress_gives_the_answers_of_nginx() {
+    run("ingress.js", Nginx);
+}
+
+#[test]
 fn envoy_gives_the_same_answers() {
     run("envoy.js", Envoy);
 }
@@ -55,6 +60,7 @@ fn run(script: &str, counterpart: Counterpart) {
         let gateway = serde_json::json!({
             "folder": up.folder,
             "data": up.data,
+            "repository": sources.join("../../../.."),
             "shards": [up.shard_address(0), up.shard_address(1)],
             "ports": {"http:": target_port(80), "https:": target_port(443)},
         });

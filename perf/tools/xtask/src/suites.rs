@@ -33,6 +33,8 @@ const SUITES: &[Suite] = &[
         flags: &["--link"],
         ..suite("applications", "the same over a link with delay")
     },
+    suite("ingress", "the behavioural scenarios of ingress-nginx"),
+    suite("providers", "logins with Keycloak and Dex"),
     suite("tls", "sslyze: versions, cipher suites, vulnerabilities"),
     suite("slow", "slowhttptest: slow clients"),
     Suite {
@@ -78,6 +80,12 @@ fn install_packages(name: &str) -> Result<(), String> {
             ]
         }
         "autobahn" | "grpc" => &[OPENSSL],
+        "ingress" => &[("curl", "/usr/bin/curl"), OPENSSL],
+        "providers" => &[
+            ("default-jdk-headless", "/usr/bin/javac"),
+            ("maven", "mvn"),
+            OPENSSL,
+        ],
         "curl" => &[("curl", "/usr/bin/curl"), OPENSSL],
         "requests" => &[
             ("nginx-light", "/usr/sbin/nginx"),
@@ -94,7 +102,7 @@ fn install_packages(name: &str) -> Result<(), String> {
 fn require_programs(name: &str) -> Result<(), &'static str> {
     match name {
         "applications" => machine::conda().and_then(|()| node::require()),
-        "grpc" | "h2spec" => machine::go(),
+        "grpc" | "h2spec" | "providers" => machine::go(),
         "autobahn" => {
             let output = Command::new(python2()).arg("--version").output();
             output
@@ -112,10 +120,11 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let Some(name) = arguments.first() else {
         return run_all();
     };
-    let flags = install(&name.to_string_lossy())?;
-    let mut command = bench(&programs()?);
-    command.args(arguments).args(flags);
-    Err(format!("start shardway-bench: {}", command.exec()))
+    let name = name.to_string_lossy();
+    let flags = install(&name)?;
+    let mut command = command(&name)?;
+    command.args(&arguments[1..]).args(flags);
+    Err(format!("start the suite {name}: {}", command.exec()))
 }
 
 /// Builds the programs, and returns their folder. The operator only configures the shard, so it needs no optimisation.
@@ -130,17 +139,30 @@ fn programs() -> Result<PathBuf, String> {
     link_programs("suites/programs", &programs)
 }
 
-fn bench(programs: &Path) -> Command {
-    let mut command = Command::new(programs.join("shardway-bench"));
-    command.current_dir(root()).arg("suites");
+/// Builds what a suite needs, and returns its command without flags.
+fn command(name: &str) -> Result<Command, String> {
+    let script = match name {
+        "ingress" => "perf/bench/ingress/scenarios.py",
+        "providers" => "perf/bench/providers/providers.py",
+        _ => {
+            let mut command = Command::new(programs()?.join("shardway-bench"));
+            command.current_dir(root()).args(["suites", name]);
+            return Ok(command);
+        }
+    };
+    // These suites measure nothing, so they need no optimised build.
+    let mut command = Command::new("python3");
     command
+        .current_dir(root())
+        .args(["-B", script, "--programs"])
+        .arg(build::programs()?);
+    Ok(command)
 }
 
 /// Runs all suites. Their output goes to files.
 fn run_all() -> Result<(), String> {
     let logs = target().join("suites/log");
     fs::create_dir_all(&logs).map_err(|error| format!("create {}: {error}", logs.display()))?;
-    let programs = programs()?;
     let mut table = String::from("| suite | tests | result | seconds |\n|---|---|---|---|\n");
     let mut failed = Vec::new();
     for Suite { name, tests, flags } in SUITES {
@@ -152,8 +174,8 @@ fn run_all() -> Result<(), String> {
             continue;
         }
         let result = install(name).and_then(|installed| {
-            let mut command = bench(&programs);
-            command.arg(name).args(*flags).args(installed);
+            let mut command = command(name)?;
+            command.args(*flags).args(installed);
             run_logged(command, &log)
         });
         let text = match result {
@@ -205,6 +227,15 @@ fn install(name: &str) -> Result<Vec<OsString>, String> {
             let package = "github.com/summerwind/h2spec/cmd/h2spec".to_owned();
             let program = go("h2spec", &[package])?.join("h2spec");
             vec!["--program".into(), program.into()]
+        }
+        "providers" => {
+            let folder = target().join("suites/providers");
+            let mut script = Command::new("bash");
+            script
+                .arg(root().join("perf/bench/providers/install.sh"))
+                .arg(&folder);
+            run(script)?;
+            vec!["--folder".into(), folder.into()]
         }
         "requests" => envoy_flag(),
         "tls" => vec!["--program".into(), sslyze()?.into()],
