@@ -9,11 +9,12 @@ import { compare } from './ingress/compare.js';
 import { configMaps } from './ingress/config-maps.js';
 import { configMap, controllerName, ingresses, manifests } from './ingress/objects.js';
 import { routing } from './ingress/routing.js';
+import { snippets, withMaps } from './ingress/snippets.js';
 
 const { repository } = JSON.parse(process.env.GATEWAY);
-const groups = [{ name: 'annotations', sites: [...routing, ...access, ...canaries] }, ...configMaps];
-// tests/migrate/snippets.rs and client_certificates.rs compare these with nginx.
-const provedInRust = ['configuration-snippet', 'server-snippet', 'auth-tls-pass-certificate-to-upstream'];
+const groups = [{ name: 'annotations', sites: [...routing, ...access, ...canaries] }, { name: 'snippets', sites: snippets }, withMaps, ...configMaps];
+// tests/migrate/client_certificates.rs compares this with nginx.
+const provedInRust = ['auth-tls-pass-certificate-to-upstream'];
 
 function assertCovered(equal, covered) {
   assert.ok(equal.length > 20, `only these have the verdict equal: ${equal}`);
@@ -56,4 +57,6 @@ test('each equal key of the ConfigMap has a case', () => {
   assertCovered([...new Set(equal.map(({ field }) => field))], covered);
 });
 
+// Each group starts an nginx, which a listener for `exit` stops.
+process.setMaxListeners(groups.length + 10);
 groups.forEach(compare);

@@ -1,5 +1,6 @@
 // Annotations that restrict access. compare.js explains the tables.
-import { denied, errors, escaped, inside, outside, password, withEmpty } from './compare.js';
+import { denied, errors, escaped, inside, outside, password, toHttps, withEmpty } from './compare.js';
+import { ambiguous, ambiguousForShards, checkedFirst } from './differences.js';
 import { authBasic, authLocation, authRequest, authUrl, setHeader } from './nginx.js';
 
 const range = '127.0.8.0/25';
@@ -7,6 +8,7 @@ const allow = `allow ${range}; deny all;`;
 const basic = { 'auth-type': 'basic', 'auth-secret': 'users', 'auth-realm': 'Staff only' };
 const open = [{ paths: ['Prefix /open second'] }];
 const ann = { 'x-token': 'ann' };
+const alwaysDenied = { status: 403, because: 'a denylist applies also with satisfy: any' };
 const call = ['method', 'url', 'host', 'bodyBytes', 'x-original-url', 'x-original-method', 'x-real-ip'].map((name) => `authorizer.${name}`);
 
 // biome-ignore format: a table
@@ -82,27 +84,64 @@ const listed = {
   'max-age': 600,
 };
 
+const [known, stranger] = ['ann', 'stranger'].map((identity) => ({ tls: true, identity }));
+const errorPage = 'https://other.test/help?a=b';
+const withCertificates = (name, mode, { subject, page }, rows) => ({
+  name,
+  tls: true,
+  annotations: {
+    'auth-tls-secret': 'demo/clients',
+    'auth-tls-verify-client': mode,
+    ...(subject && { 'auth-tls-match-cn': subject }),
+    ...(page && { 'auth-tls-error-page': page }),
+  },
+  server: `ssl_client_certificate clients.pem; ssl_verify_client ${mode}; ${page ? `error_page 495 496 = ${page};` : ''}
+    ${subject ? `if ($ssl_client_s_dn !~ "${subject}") { return 403 "client certificate unauthorized"; }` : ''}`,
+  paths: ['Prefix /a app', 'Exact /empty empty', 'Prefix /.well-known/acme-challenge app'],
+  others: open,
+  rows,
+});
+const everyPath = (request, outcome) => ['/a', '/open', '/empty', '/none', '/.well-known/acme-challenge/a'].map((path) => [{ ...request, path }, outcome]);
+
 // biome-ignore format: a table
 export const access = [
+  withCertificates('subject', 'on', { subject: 'CN=(bob|ann)$' }, [
+    [{ ...known, path: '/a/b%20c' }, 200], ...errors({ ...known, path: '/a' }), [{ ...known, path: '/empty' }, 503], ...everyPath({}, 403),
+  ]),
+  withCertificates('other-subject', 'on', { subject: 'CN=ANN' }, [
+    ...everyPath(known, { status: 403, body: 'client certificate unauthorized' }), [{ ...known, path: '/a', 'ssl-client-subject-dn': 'CN=ANN' }, 403],
+  ]),
+  withCertificates('optional-subject', 'optional', { subject: 'CN=ann' }, [
+    [{ ...known, path: '/a' }, 200], ...everyPath({ tls: true, 'ssl-client-subject-dn': 'CN=ann' }, 403),
+    [{ ...stranger, path: '/a' }, 400, { status: 403, because: 'with optional, an invalid certificate counts as none' }],
+  ]),
+  withCertificates('error-page', 'on', { page: errorPage }, [
+    [{ ...known, path: '/a' }, 200], ...[{ tls: true }, stranger].flatMap((request) => everyPath(request, { status: 302, location: errorPage })),
+    ['/a', toHttps('error-page', '/a')],
+  ]),
+  withCertificates('optional-page', 'optional', { page: errorPage }, [[{ tls: true, path: '/a' }, 200], [{ ...stranger, path: '/a' }, 302]]),
+
   allowList('allowlist-source-range'), allowList('whitelist-source-range'),
   { name: 'denylist', annotations: { 'denylist-source-range': range }, nginx: `deny ${range};`, paths: withEmpty, others: open, rows: [
     [{ ...inside, path: escaped }, 403], [{ ...inside, path: '/api' }, 403], [{ ...inside, path: '/open' }, 200], [outside, 200], ...errors(outside),
-    [{ ...outside, path: '/empty' }, 503], [{ ...inside, path: '/empty' }, 503],
+    [{ ...outside, path: '/empty' }, 503], [{ ...inside, path: '/empty' }, 503, checkedFirst(403)],
   ] },
   { name: 'both-lists', annotations: { 'allowlist-source-range': range, 'denylist-source-range': denied.from }, nginx: `deny ${denied.from}; ${allow}`, rows: [
     [inside, 200], [denied, 403], [outside, 403],
   ] },
   { name: 'closed-path', annotations: { 'allowlist-source-range': range }, nginx: allow, paths: ['Prefix /admin app', 'Exact /a:b app'],
     others: [{ paths: ['Prefix / second'] }], rows: [
-    ...['/admin', '//admin', '/%61dmin/', '/admin%2Fa', '/%2Fadmin', '/a/../admin', '/a%2F..%2Fadmin', '/./admin', '/a%3Ab'].map((path) => [path, 403]),
-    ['/Admin', 200], ...['/admin/a%2Fb', '/admin%2Fa', '/a%3Ab'].map((path) => [{ ...inside, path }, 200]),
+    ...['/admin', '/%61dmin/', '/a/../admin', '/./admin'].map((path) => [path, 403]), ['/Admin', 200], [{ ...inside, path: '/admin/a%2Fb' }, 200],
+    ...['//admin', '/admin%2Fa', '/%2Fadmin', '/a%2F..%2Fadmin', '/a%3Ab'].map((path) => [path, 403, ambiguous]),
+    ...['/admin%2Fa', '/a%3Ab'].map((path) => [{ ...inside, path }, 200, ambiguousForShards]),
   ] },
 
   { name: 'basic', annotations: basic, nginx: authBasic('Staff only'), paths: withEmpty, others: open, rows: [
     [{ ...password(), path: escaped }, { status: 200, 'backend.authorization': null }], ...errors(password()), [{ ...password(), path: '/empty' }, 503],
-    ['/api/a%20b', 401], [password('ann:wrong'), 401], [password('bob:secret'), 401], [{ method: 'OPTIONS' }, 401], ['/empty', 503],
+    ['/api/a%20b', 401], [password('ann:wrong'), 401], [password('bob:secret'), 401], [{ method: 'OPTIONS' }, 401], ['/empty', 503, checkedFirst(401)],
     ['/.well-known/acme-challenge/token', 401], [{ ...password(), path: '/open' }, 200],
-    ['/', { 'www-authenticate': 'Basic realm="Staff only"' }],
+    ['/', { 'www-authenticate': 'Basic realm="Staff only"' },
+      { 'www-authenticate': 'Basic realm="Staff only", charset="UTF-8"', because: 'shards name the encoding of passwords' }],
   ] },
   ...[['auth-file', 'demo/users'], ['auth-map', 'user-map']].map(([type, name]) => (
     { name: type, annotations: { 'auth-type': 'basic', 'auth-secret': name, 'auth-secret-type': type }, nginx: authBasic(), rows: [
@@ -127,7 +166,8 @@ export const access = [
   { name: 'any', annotations: { ...basic, 'allowlist-source-range': range, 'denylist-source-range': denied.from, satisfy: 'any' },
     nginx: `deny ${denied.from}; ${allow} ${authBasic()} satisfy any;`, paths: withEmpty, rows: [
     [{ ...inside, path: escaped }, 200], [{ ...inside, ...password('ann:wrong') }, 200], [{ ...outside, ...password(), path: '/api' }, 200], [outside, 401],
-    ...errors(inside), [{ ...inside, path: '/empty' }, 503], [denied, 401], [{ ...denied, ...password() }, 200],
+    ...errors(inside), [{ ...inside, path: '/empty' }, 503],
+    [denied, 401, alwaysDenied], [{ ...denied, ...password() }, 200, { ...alwaysDenied, backend: null }],
   ] },
   { name: 'any-denylist', annotations: { ...basic, 'denylist-source-range': range, satisfy: 'any' }, nginx: `deny ${range}; ${authBasic()} satisfy any;`,
     rows: [
@@ -150,7 +190,8 @@ export const access = [
       [{ origin: each }, allowed(null)]),
     ['/', allowed(null)], ...errors({ origin }), [{ origin, path: '/empty' }, allowed(origin, 503)], [{ origin, method: 'DELETE' }, allowed(origin)],
     [{ origin, reply: { headers: { 'access-control-allow-origin': '*' } } }, allowed(origin)],
-    [{ origin: 'https://other.test', reply: { headers: { 'access-control-allow-origin': '*' } } }, allowed('*')],
+    [{ origin: 'https://other.test', reply: { headers: { 'access-control-allow-origin': '*' } } }, allowed('*'),
+      { 'access-control-allow-origin': null, because: 'the backend cannot allow further origins' }],
     preflight(listed, { 'access-control-request-headers': 'x-a' }), preflight(listed, { path: '/empty' }),
     preflight(listed, { 'access-control-request-method': 'POST', 'access-control-request-headers': 'x-b' }),
   ]),
@@ -159,6 +200,7 @@ export const access = [
   ], { annotations: basic, nginx: authBasic() }),
   cors('cors-all', { 'allow-credentials': false }, '.*', [[{ origin }, allowed('*')], ['/', allowed('*')], preflight(), ...errors({ origin })]),
   cors('cors-no-credentials', { 'allow-origin': origin, 'allow-credentials': false, 'max-age': 0 }, 'https://a\\.test', [
-    [{ origin }, { ...allowed(origin), 'access-control-allow-credentials': null }], preflight({ 'max-age': 0 }),
+    [{ origin }, { ...allowed(origin), 'access-control-allow-credentials': null }],
+    preflight({ 'max-age': 0 }).with(2, { status: 200, 'access-control-max-age': '1', because: 'the status is 200, and maxAge is at least 1' }),
   ]),
 ];

@@ -56,7 +56,10 @@ export const canaries = [
   site('small-total', { 'canary-weight': 20, 'canary-weight-total': 20 }, [share('minority')]),
   site('empty', { ...byHeader, 'canary-weight': 50 }, [[always, main], share('none', 20)], { backend: 'empty' }),
   // Without a balancer for the main Service, nobody looks for the canary.
-  site('empty-main', byHeader, [['/', { lua, status: 503 }], [always, { lua, status: 503 }]], { paths: ['Prefix / empty'] }),
+  site('empty-main', byHeader, [
+    ['/', { lua, status: 503 }],
+    [always, { lua, status: 503 }, { status: 200, because: 'a canary serves its requests also while the main Service has no endpoints' }],
+  ], { paths: ['Prefix / empty'] }),
   // The location is that of the main Ingress, so its annotations apply, and those of the canary do not.
   site('inherits', { ...byHeader, 'upstream-vhost': 'canary.test' }, [
     [{ ...always, ...inside }, { ...canary, 'backend.host': 'main.test' }], [{ ...always, ...outside }, { lua, status: 403, backend: null }],
@@ -73,5 +76,12 @@ export const canaries = [
     ['/', cookie('INGRESSCOOKIE', '/', 60)], [{ times: 5, session: true }, { lua: sticky, backends: 1, passed: 5, 'set-cookie': null }],
   ]),
   session('expires', { expires: 172800 }, [['/', cookie('INGRESSCOOKIE', '/', 2880)]]),
+  session('attributes', { domain: 'demo.test', samesite: 'None', secure: true }, [200, 500].map((status) => [
+    { path: '/api', reply: { status } },
+    { lua: sticky, status, 'cookie.domain': 'demo.test', 'cookie.samesite': 'None', 'cookie.secure': true, 'cookie.httponly': true },
+  ])),
+  ...['Strict', 'Lax'].map((samesite) => session(samesite.toLowerCase(), { samesite, secure: false }, [
+    ['/', { lua: sticky, 'cookie.domain': null, 'cookie.samesite': samesite, 'cookie.secure': null }],
+  ])),
   session('both', { expires: 7200, 'max-age': 3600 }, [['/', cookie('INGRESSCOOKIE', '/', 60)]]),
 ];

@@ -5,14 +5,19 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import https from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import { deadlineMs } from '../support/servers.js';
+import { certificate, deadlineMs } from '../support/servers.js';
 import { received } from './backends.js';
 
+// Each has its own authority. The sites trust that of `ann`.
+export const certificates = { ann: certificate('ann'), stranger: certificate('ann') };
+
 // Each key other than these is a header. `tls` is true or a version, `bytes` the size of the body, and `reply` the backend's response.
-export async function send(address, { path = '/', method, bytes, from = '127.0.0.1', tls, grpc, reply, ...own }) {
+// `identity` names one of the certificates.
+export async function send(address, { path = '/', method, bytes, from = '127.0.0.1', tls, identity, grpc, reply, ...own }) {
   const headers = { ...own, ...(reply && { 'x-reply': JSON.stringify(reply) }) };
   const versions = typeof tls === 'string' ? { minVersion: tls, maxVersion: tls } : {};
   const options = { host: address.host, port: address.ports[tls ? 'https' : 'http'], localAddress: from, rejectUnauthorized: false, ...versions };
+  if (identity) Object.assign(options, { key: certificates[identity].key, cert: certificates[identity].cert });
   const signal = AbortSignal.timeout(deadlineMs);
   if (grpc) return call(options, path, headers, signal);
   const request = (tls ? https : http).request({ ...options, method: method ?? (bytes ? 'POST' : 'GET'), path, headers, agent: false, signal });
@@ -35,9 +40,9 @@ async function call(options, path, { host, ...headers }, signal) {
 // What a browser does with a cookie. Max-Age wins over Expires.
 function describeCookie(text) {
   const [[name], ...attributes] = text.split(/; */).map((part) => part.split('='));
-  const { path, expires, 'max-age': maxAge } = Object.fromEntries(attributes.map(([key, value]) => [key.toLowerCase(), value]));
+  const { expires, 'max-age': maxAge, ...rest } = Object.fromEntries(attributes.map(([key, value]) => [key.toLowerCase(), value ?? true]));
   const seconds = maxAge ?? (expires && (Date.parse(expires) - Date.now()) / 1000);
-  return { name, path, minutes: seconds && Math.round(seconds / 60) };
+  return { ...rest, name, minutes: seconds && Math.round(seconds / 60) };
 }
 
 async function observeOne(address, request) {

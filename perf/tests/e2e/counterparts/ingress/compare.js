@@ -1,7 +1,7 @@
 // Sends the requests of a group to Shardway and to nginx, and compares the results.
 //
 // A group is one ConfigMap, with the keys in `data`. `http`, `server` and `location` are the directives that the template of ingress-nginx
-// writes for them into these blocks. `maps` are further ConfigMaps.
+// writes for them into these blocks. `afterServer` follows the directives of a site. `maps` are further ConfigMaps.
 //
 // A site of a group is the host NAME.demo.test, with an Ingress:
 // - `annotations`, `tls`, and `paths` as 'TYPE PATH SERVICE'. backends.js lists the Services.
@@ -41,7 +41,9 @@ async function check(addresses, site, [target, outcome, { because, ...different 
   // Where only one proxy forwards the request, its details add nothing.
   const compared = names.filter((name) => !(name.startsWith('backend.') && 'backend' in different));
   assertSame('Shardway', pick(ours, compared), source ?? 'nginx', pick({ ...theirs, ...different }, compared));
-  for (const [name, value] of Object.entries(different)) assert.ok(because && (theirs[name] ?? null) !== value, `${name} must differ, with a reason`);
+  for (const [name, value] of Object.entries(different)) {
+    assert.ok(because && !isDeepStrictEqual(theirs[name] ?? null, value), `${name} must differ, with a reason`);
+  }
 }
 
 export function compare(group, number) {

@@ -1,5 +1,6 @@
 // The keys of the ConfigMap of ingress-nginx. compare.js explains the tables.
 import { denied, errors, escaped, hsts, inside, outside, password, toHttps, withEmpty } from './compare.js';
+import { onlyIfExact, untrusted } from './differences.js';
 import { authBasic, authLocation, authRequest, authUrl, setHeader } from './nginx.js';
 
 const range = '127.0.8.0/25';
@@ -21,6 +22,16 @@ const realIp = (header) => `real_ip_header ${header}; real_ip_recursive on; set_
 const onlyInside = { annotations: { 'allowlist-source-range': range }, nginx: `allow ${range}; deny all;` };
 const external = { nginx: authRequest('X-User'), server: authLocation('GET') };
 const lua = 'lua_ingress.lua';
+const spread = { lua: 'balancer/chash.lua', backends: 2, passed: 30 };
+const compressed = { ...gzip, vary: 'accept-encoding', because: 'errors are compressed too, and the default types are text, JSON, JavaScript and XML' };
+const refusal = (values) => ({ ...values, because: 'clients get the refusal of the authorizer' });
+const told = { 'x-forwarded-proto': 'https', 'x-forwarded-port': 8443, 'x-forwarded-host': 'public.test' };
+const origin = (scheme, port, host) => ({
+  'backend.x-forwarded-proto': scheme,
+  'backend.x-scheme': scheme,
+  'backend.x-forwarded-port': port,
+  'backend.x-forwarded-host': host,
+});
 
 // biome-ignore format: a table
 export const configMaps = [
@@ -36,7 +47,7 @@ export const configMaps = [
     { name: 'connect', paths: ['Prefix / unreachable'], rows: [['/', { status: 504, within5s: true }]] },
     { name: 'hash', paths: ['Prefix / both'], rows: [
       [{ times: 10, path: escaped }, { lua: 'balancer/chash.lua', backends: 1, passed: 10 }],
-      ...['/{n}', '/a?{n}'].map((path) => [{ times: 30, path }, { lua: 'balancer/chash.lua', backends: 2, passed: 30 }]),
+      [{ times: 30, path: '/{n}' }, spread], [{ times: 30, path: '/a?{n}' }, spread, { backends: 1, because: 'the hash omits the query' }],
     ] },
     { name: 'default-redirect', tls: true, paths: withEmpty, others: [{ annotations: { 'ssl-redirect': true }, paths: ['Prefix /own app'] }], rows: [
       [escaped, 200], ['/own', toHttps('default-redirect', '/own')], [{ tls: 'TLSv1.3' }, 200], [{ tls: 'TLSv1.2' }, { status: 'no response' }],
@@ -56,6 +67,8 @@ export const configMaps = [
       ...[200, 404, 500].map((status) => [own({ 'x-powered-by': 'a', 'X-Debug': 'b', 'x-other': 'c', 'x-frame-options': 'own' }, status), status]),
       ['/empty', 503], [{ method: 'POST', 'content-length': 2 ** 21 }, 413],
     ] },
+    { name: 'underscores', annotations: { 'configuration-snippet': 'if ($http_x_role) { return 403; }' }, nginx: 'if ($http_x_role) { return 403; }',
+      rows: [[{ 'x-role': 'a' }, 403], [{ x_role: 'a' }, 403]] },
     { name: 'headers-denied', ...onlyInside, fields: ['x-frame-options'], rows: [[outside, 403]] },
     { name: 'headers-redirect', annotations: { 'permanent-redirect': 'https://other.test/' }, nginx: 'return 301 https://other.test/;',
       fields: ['x-frame-options'], rows: [['/', 301]] },
@@ -63,9 +76,10 @@ export const configMaps = [
     { name: 'headers-https', tls: true, rows: [['/a', { ...toHttps('headers-https', '/a'), 'x-frame-options': 'DENY' }]] },
     { name: 'gzip', fields: ['content-encoding', 'vary'], rows: [
       [page(500), gzip], [page(499), plain], [page(500, 'text/plain', 200, 'br'), plain], [page(500, 'text/plain', 404), gzip],
-      [page(500, 'text/plain', 500), plain],
-      ...['text/html', 'text/css', 'application/json', 'image/svg+xml', 'image/x-icon'].map((type) => [page(500, type), gzip]),
-      ...['image/png', 'text/csv', 'text/event-stream', 'application/problem+json'].map((type) => [page(500, type), plain]),
+      [page(500, 'text/plain', 500), plain, compressed], [page(500, 'image/x-icon'), gzip, { ...compressed, ...plain, vary: null }],
+      ...['text/html', 'text/css', 'application/json', 'image/svg+xml'].map((type) => [page(500, type), gzip]),
+      ...['image/png', 'text/event-stream'].map((type) => [page(500, type), plain]),
+      ...['text/csv', 'application/problem+json'].map((type) => [page(500, type), plain, compressed]),
     ] },
   ] },
 
@@ -80,12 +94,33 @@ export const configMaps = [
       [{ host: 'www.all-forced.demo.test', path: '/a' }, { lua: 'ngx_srv_redirect.lua', status: 301, location: 'http://all-forced.demo.test/a' }],
     ] },
     { name: 'not-forced', annotations: { 'force-ssl-redirect': false }, rows: [
-      ['/', 200], ...[[500, 'br'], [20, 'br'], [19, null]].map(([bytes, encoding]) => [page(bytes, 'text/plain', 200, 'br'), brotli(encoding)]),
+      ['/', 200], ...[[500, 'br'], [19, null]].map(([bytes, encoding]) => [page(bytes, 'text/plain', 200, 'br'), brotli(encoding)]),
+      [page(20, 'text/plain', 200, 'br'), brotli('br'), { ...plain, because: 'both codings have one minimum length, by default that of gzip' }],
       [page(500), brotli(null)], [page(500, 'image/png', 200, 'br'), brotli(null)],
     ] },
     { name: 'no-hsts', tls: true, rows: [
       [{ tls: true }, hsts(null)], [{ tls: true, ...own({ 'strict-transport-security': 'max-age=1' }) }, hsts('max-age=1')],
       [{ tls: 'TLSv1.2' }, 200], [{ tls: 'TLSv1.3' }, { status: 'no response' }],
+    ] },
+  ] },
+
+  { name: 'lists',
+    data: { 'annotation-value-word-blocklist': 'load_module, secret-word', 'global-allowed-response-headers': 'X-A,X-B', 'use-gzip': 'true',
+      'gzip-types': 'text/csv image/x-icon' },
+    maps: { allowed: { 'X-A': 'a $host', 'X-B': 'b' }, unlisted: { 'X-C': 'c' } }, http: 'gzip on; gzip_types text/csv image/x-icon;', sites: [
+    // ingress-nginx skips the Ingress.
+    { name: 'forbidden-word', annotations: { 'auth-realm': 'a secret-words' }, others: [{ paths: ['Prefix /other second'] }], rows: [
+      ['/', { source: 'store.go', status: 404, backend: null }, { status: 500, because: 'only ingress.exact answers 404' }], ['/other', 200],
+    ] },
+    { name: 'other-word', annotations: { 'auth-realm': 'SECRET-WORD' }, rows: [['/', 200]] },
+    { name: 'custom-headers', annotations: { 'custom-headers': 'demo/allowed' }, paths: withEmpty, rows:
+      [[escaped, 200], [own({ 'x-a': 'own' }, 500), 500], ['/empty', 503]].map(([request, status]) =>
+        [request, { source: 'nginx.tmpl', status, 'x-a': 'a $host', 'x-b': 'b' }]) },
+    { name: 'unlisted-header', annotations: { 'custom-headers': 'demo/unlisted' }, rows: [
+      ['/', { source: 'customheaders/main.go', status: 503, backend: null }, { status: 500, because: 'only ingress.exact answers 503' }],
+    ] },
+    { name: 'gzip-types', rows: [
+      ...['text/csv', 'image/x-icon', 'text/html', 'TEXT/CSV; charset=utf-8'].map((type) => [page(500, type), gzip]), [page(500, 'text/css'), plain],
     ] },
   ] },
 
@@ -106,7 +141,7 @@ export const configMaps = [
       'http-snippet': 'map $host $unused { default 1; }', 'server-snippet': 'location = /secret { deny all; }', 'location-snippet': 'add_header X-A all;' },
     http: `deny ${denied.from}; deny 127.0.7.0/24; map $host $unused { default 1; }
       map $http_user_agent $is_bad_agent { ~*bot 1; Wget 1; } map $http_referer $is_bad_referer { ~spam\\.test 1; https://bad.test/ 1; }`,
-    server: 'if ($is_bad_agent) { return 403; } if ($is_bad_referer) { return 403; } location = /secret { deny all; }',
+    server: 'if ($is_bad_agent) { return 403; } if ($is_bad_referer) { return 403; }', afterServer: 'location = /secret { deny all; }',
     location: 'add_header X-A all;', sites: [
     { name: 'blocks', paths: [...withEmpty, `Prefix ${acme} app`], fields: ['x-a'], rows: [
       [escaped, { status: 200, 'x-a': 'all' }], ...errors(), ['/empty', 503], ['/secret', 403], ['/%73ecret?a', 403], ['/secrets', 200],
@@ -117,7 +152,9 @@ export const configMaps = [
         [{ referer }, status]),
     ] },
     // A location with its own `allow` or `deny` inherits none.
-    { name: 'blocks-allowlist', ...onlyInside, rows: [[inside, 200], [denied, 200], [{ ...inside, 'user-agent': 'bot' }, 403]] },
+    { name: 'blocks-allowlist', ...onlyInside, rows: [
+      [inside, 200], [{ ...inside, 'user-agent': 'bot' }, 403], [denied, 200, { status: 403, backend: null, because: 'block-cidrs applies to each path' }],
+    ] },
     { name: 'blocks-snippet', annotations: { 'configuration-snippet': 'add_header X-A own;', 'server-snippet': 'location = /own { return 410; }' },
       nginx: 'add_header X-A own;', server: 'location = /own { return 410; }', fields: ['x-a'], rows: [
       ['/', { 'x-a': 'own, all' }], ['/own', 410], ['/secret', 403], [{ path: '/own', 'user-agent': 'bot' }, 403],
@@ -134,9 +171,12 @@ export const configMaps = [
       [{ ...ann, path: escaped, bytes: 10 }, { 'backend.x-user': 'ann' }], [{ 'x-token': 'anonymous', 'x-user': 'root' }, { 'backend.x-user': null }],
       ...errors(ann), [{ ...ann, path: '/empty' }, { lua: 'balancer.lua', status: 503 }], [{ 'x-token': 'forbidden' }, 403],
       ...['/api', '/public', `${acme}/token`].map((path) => [path, 401]), ['/public-files/a', 200],
-      [{ 'x-token': 'renewed' }, { 'set-cookie': ['session=new'] }], [{ 'x-token': 'renewed', reply: { status: 404 } }, 404],
-      [{ 'x-token': 'redirect' }, 500], [{ 'x-token': 'missing' }, 500],
-      [{ ...ann, path: '/a' }, { 'authorizer.x-original-uri': '/a', 'authorizer.x-auth-request-redirect': '/a' }],
+      [{ 'x-token': 'renewed' }, { 'set-cookie': ['session=new'] }],
+      [{ 'x-token': 'renewed', reply: { status: 404 } }, 404, { 'set-cookie': ['session=new'], because: 'as with auth-always-set-cookie' }],
+      [{ 'x-token': 'redirect' }, 500, refusal({ status: 302, location: 'https://login.demo.test/' })],
+      [{ 'x-token': 'missing' }, 500, refusal({ status: 404 })],
+      [{ ...ann, path: '/a' }, { 'authorizer.x-original-uri': '/a', 'authorizer.x-auth-request-redirect': '/a' },
+        { 'authorizer.x-auth-request-redirect': null, because: 'shards set it only with auth-request-redirect' }],
     ] },
     { name: 'global-off', annotations: { 'enable-global-auth': false }, fields: ['authorizer.url'], rows: [[escaped, 200], ...errors()] },
     { name: 'global-on', annotations: { 'enable-global-auth': true }, ...external, rows: [['/', 401], [ann, 200]] },
@@ -162,7 +202,7 @@ export const configMaps = [
     { name: 'sign-in', rows: [
       [ann, { source: 'nginx.tmpl', status: 200 }], [{ 'x-token': 'forbidden', accept: 'text/html' }, { source: 'nginx.tmpl', status: 403 }],
       [{ path: '/a?b=c', accept: 'text/html' }, { source: 'template.go', status: 302, 'query.next': 'http://sign-in.demo.test/a?b=c' }],
-      [{ path: '/a', accept: 'application/json' }, { source: 'nginx.tmpl', status: 302 }],
+      [{ path: '/a', accept: 'application/json' }, { source: 'nginx.tmpl', status: 302 }, { status: 401, because: 'only browsers are redirected' }],
     ] },
   ] },
 
@@ -174,22 +214,25 @@ export const configMaps = [
       [{ ...proxy, 'x-forwarded-for': '127.0.6.3, 127.0.6.2' }, client('127.0.6.3')], [{ ...proxy, 'x-forwarded-for': 'unknown' }, client(proxy.from)],
       ...errors(proxy), [{ ...proxy, path: '/empty' }, 503],
       // The Lua takes these three from each client.
-      ...[proxy, outside].map((sender) => [
-        { ...sender, 'x-forwarded-proto': 'https', 'x-forwarded-port': 8443, 'x-forwarded-host': 'public.test' },
-        { lua, 'backend.x-forwarded-proto': 'https', 'backend.x-scheme': 'https', 'backend.x-forwarded-port': '8443',
-          'backend.x-forwarded-host': 'public.test' },
-      ]),
-      [{ ...proxy, 'x-forwarded-host': 'public.test,other.test' }, { lua, 'backend.host': 'public.test', 'backend.x-forwarded-host': 'public.test' }],
+      [{ ...proxy, ...told }, { lua, ...origin('https', '8443', 'public.test') }],
+      [{ ...outside, ...told }, { lua, ...origin('https', '8443', 'public.test') }, untrusted(origin('http', '80', 'forwarded.demo.test'))],
+      [{ ...proxy, 'x-forwarded-host': 'public.test,other.test' }, { lua, 'backend.host': 'public.test', 'backend.x-forwarded-host': 'public.test' },
+        onlyIfExact({ 'backend.host': 'forwarded.demo.test', 'backend.x-forwarded-host': 'public.test,other.test' })],
     ] },
+    ...[['scheme', '$scheme = http'], ['port', '$server_port = 80'], ['proto', '$http_x_forwarded_proto != https']].map(([name, test]) => ({
+      name: `forwarded-${name}`, annotations: { 'configuration-snippet': `if (${test}) { return 403; }` }, nginx: `if (${test}) { return 403; }`, rows: [
+        [proxy, 403], [{ ...proxy, 'x-forwarded-proto': 'https', 'x-forwarded-port': 443 }, name === 'proto' ? 200 : 403],
+      ] })),
     { name: 'forwarded-allowlist', ...onlyInside, rows: [
       [{ ...proxy, 'x-forwarded-for': inside.from }, 200], [{ ...proxy, 'x-forwarded-for': `${inside.from}, ${outside.from}` }, 403],
       [{ ...outside, 'x-forwarded-for': inside.from }, 403],
     ] },
     { name: 'forwarded-tls', tls: true, rows: [
       [{ ...proxy, path: '/a' }, toHttps('forwarded-tls', '/a')], [{ ...proxy, 'x-forwarded-proto': 'https' }, hsts(null)],
-      [{ ...outside, 'x-forwarded-proto': 'https' }, { lua, status: 200 }],
+      [{ ...outside, 'x-forwarded-proto': 'https' }, { lua, status: 200 }, untrusted({ status: 308 })],
       [{ ...proxy, path: '/a', tls: true, 'x-forwarded-proto': 'http' }, toHttps('forwarded-tls', '/a')],
-      [{ ...proxy, path: '/a', 'x-forwarded-host': 'public.demo.test' }, toHttps('public', '/a')],
+      [{ ...proxy, path: '/a', 'x-forwarded-host': 'public.demo.test' }, toHttps('public', '/a'),
+        onlyIfExact({ location: 'https://forwarded-tls.demo.test/a' })],
     ] },
     { name: 'forwarded-www', annotations: { 'from-to-www-redirect': true }, rows: [
       [{ ...proxy, host: 'www.forwarded-www.demo.test', path: '/a', 'x-forwarded-proto': 'https', 'x-forwarded-port': 443 },

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { edgeCertificate } from '../support/gateway.js';
 import { startProgram, waitFor } from '../support/servers.js';
 import { endpoints } from './backends.js';
-import { send } from './client.js';
+import { certificates, send } from './client.js';
 import { hostOf, htpasswd, pathsOf } from './objects.js';
 
 const requestHeaders = {
@@ -43,13 +43,21 @@ export const authLocation = (method) => `location = /_check {
 // Stands for more_set_headers, which this nginx lacks.
 export const setHeader = (name, value) => `proxy_hide_header ${name}; add_header ${name} "${value}" always;`;
 
+export const withoutHeadersMore = (text) =>
+  text
+    .replace(/more_set_headers "(.+?): (.*?)";/g, (_, name, value) => setHeader(name, value))
+    .replace(/more_set_input_headers "(.+?): (.*?)";/g, 'proxy_set_header $1 "$2";')
+    .replace(/more_clear_input_headers (.+?);/g, 'proxy_set_header $1 "";')
+    .replaceAll('more_clear_headers', 'proxy_hide_header');
+
 function locationBody(group, { nginx = '', scheme = 'http' }, { path, backend }) {
   const own = `${typeof nginx === 'function' ? nginx(path) : nginx} ${group.location ?? ''}`;
   const module = scheme.startsWith('grpc') ? 'grpc' : 'proxy';
   const headers = Object.entries(requestHeaders).filter(([name]) => !own.includes(`_set_header ${name} `));
   // balancer.lua answers 503 at the end of the rewrite phase: after `return`, and before the checks of access.
   const pass = backend === 'empty' ? 'return 503;' : `${module}_pass ${scheme}://${backend};`;
-  return `{ ${headers.map(([name, value]) => `${module}_set_header ${name} ${value};`).join(' ')} ${own} ${pass} }`;
+  const redirect = own.includes('proxy_redirect') ? '' : 'proxy_redirect off;';
+  return `{ ${headers.map(([name, value]) => `${module}_set_header ${name} ${value};`).join(' ')} ${own} ${redirect} ${pass} }`;
 }
 
 function locations(group, site) {
@@ -75,7 +83,7 @@ export async function startNginx(group, number) {
   const servers = group.sites.map(
     (site) => `server {
       listen ${address.host}:80; listen ${address.host}:443 ssl http2; server_name ${hostOf(site)} ${site.aliases ?? ''};
-      ${group.server ?? ''} ${site.server ?? ''}
+      ${group.server ?? ''} ${site.server ?? ''} ${group.afterServer ?? ''}
       ${locations(group, site).join('\n')}
     } ${site.http ?? ''}`,
   );
@@ -84,7 +92,7 @@ export async function startNginx(group, number) {
     .map(([name, ports]) => `upstream ${name} { ${ports.map((port) => `server 127.0.0.1:${port} max_fails=0;`).join(' ')} }`);
   const config = `daemon off; master_process off; user root; pid nginx-${number}.pid; error_log stderr crit; events {}
     http {
-      access_log off; proxy_http_version 1.1; proxy_buffering off; proxy_redirect off; server_names_hash_bucket_size 128; root none;
+      access_log off; proxy_http_version 1.1; proxy_buffering off; server_names_hash_bucket_size 128; root none;
       ssl_certificate edge.pem; ssl_certificate_key edge.pem;
       ${group.http?.includes('ssl_protocols') ? '' : 'ssl_protocols TLSv1.2 TLSv1.3;'}
       ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`).join(' ')}
@@ -93,6 +101,7 @@ export async function startNginx(group, number) {
       ${servers.join('\n')}
     }`;
   writeFileSync('htpasswd', htpasswd);
+  writeFileSync('clients.pem', certificates.ann.ca);
   writeFileSync('edge.pem', edgeCertificate.cert + edgeCertificate.key);
   writeFileSync(`nginx-${number}.conf`, config);
   startProgram(process.env.SHARDWAY_NGINX, ['-p', process.cwd(), '-c', `nginx-${number}.conf`, '-e', 'stderr']);

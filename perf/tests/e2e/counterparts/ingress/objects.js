@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { edgeCertificate, object, secret } from '../support/gateway.js';
 import { deadlineMs } from '../support/servers.js';
 import { endpoints } from './backends.js';
+import { certificates } from './client.js';
 
 const { folder, data, shards } = JSON.parse(process.env.GATEWAY);
 const hash = `{SHA}${createHash('sha1').update('secret').digest('base64')}`;
@@ -54,6 +55,7 @@ const common = [
   { apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', metadata: { name: 'nginx' }, spec: { controller: 'shardway.dev/gateway-controller' } },
   secret('edge', { 'tls.crt': edgeCertificate.cert, 'tls.key': edgeCertificate.key }, 'kubernetes.io/tls'),
   secret('users', { auth: htpasswd }),
+  secret('clients', { 'ca.crt': certificates.ann.ca }),
   secret('user-map', { ann: hash }),
   ...service('authorizer', 'authorizer'),
   ...service('pages', 'pages'),

@@ -1,5 +1,6 @@
 // Annotations that redirect, rewrite or forward a request. compare.js explains the tables.
 import { errors, escaped, hsts, replying, toHttps, withEmpty } from './compare.js';
+import { ambiguous, ambiguousForShards, keptEscapes, keptSlash, normalPath } from './differences.js';
 
 const defaultHsts = 'max-age=31536000; includeSubDomains';
 const forwardedNames = ['x-real-ip', 'x-scheme', 'proxy', 'x_role', 'x-original-forwarded-for', 'x-original-forwarded-host'];
@@ -17,6 +18,9 @@ const grpc = { grpc: true, tls: true, path: '/demo.Echo/Say' };
 
 const redirect = (name, annotations, status, url) => ({ name, annotations, nginx: `return ${status} ${url};`, rows: [['/a?b', status]] });
 const url = 'https://other.test/new';
+
+const setting = (cookie, status) => ({ reply: { status, headers: { 'set-cookie': cookie } } });
+const moved = (location, status = 302) => ({ reply: { status, headers: { location } } });
 
 const protocol = (value, scheme, backend) => ({
   name: `protocol-${value.toLowerCase()}`,
@@ -58,15 +62,17 @@ const errorPages = (name, isDisabled) => ({
 export const routing = [
   { name: 'plain', paths: withEmpty, fields: forwarded, rows: [
     [escaped, gets(escaped)], ['/api/a', gets('/api/a', 'second')], ...errors(), ['/empty', 503],
-    ['/a//b', 200], ['/a/../api/b', 200], ['/%61pi/%7e', 200], ['/api%2Fa', 200],
+    ['/a//b', 200], ['/api%2Fa', 200, ambiguousForShards],
+    ['/a/../api/b', 200, normalPath({ 'backend.url': '/api/b' })], ['/%61pi/%7e', 200, normalPath({ 'backend.url': '/api/~' })],
     [{ 'x-forwarded-for': '127.0.7.1', 'x-forwarded-proto': 'https', 'x-forwarded-port': 1, 'x-real-ip': '127.0.7.1', proxy: 'a', x_role: 'a' }, 200],
     [{ 'x-forwarded-host': 'other.test' }, 200],
     [{ bytes: 2 ** 20 }, 200], [{ method: 'POST', 'content-length': 2 ** 20 + 1 }, 413],
   ] },
 
   { name: 'tls', tls: true, annotations: { 'ssl-redirect': true }, paths: [...withEmpty, `Prefix ${acme} second`], fields: forwarded, rows: [
-    ...['/a', escaped, '/api/a', '/empty', '/a//b/../c', '/a?'].map((path) => [path, toHttps('tls', path)]),
-    ['/a/', toHttps('tls', '/a')],
+    ...['/a', escaped, '/api/a', '/empty', '/a?'].map((path) => [path, toHttps('tls', path)]),
+    ['/a//b/../c', toHttps('tls', '/a//b/../c'), normalPath({ location: 'https://tls.demo.test/a//c' })],
+    ['/a/', toHttps('tls', '/a'), keptSlash({ location: 'https://tls.demo.test/a/' })],
     [{ path: '/a', bytes: 10 }, toHttps('tls', '/a')],
     [{ path: '/a', host: 'tls.demo.test:8080' }, toHttps('tls', '/a')],
     [{ path: '/a', 'x-forwarded-proto': 'https' }, toHttps('tls', '/a')],
@@ -92,7 +98,8 @@ export const routing = [
     [{ path: '/a', tls: true, bytes: 10 }, to(301, url)], [{ path: '/a', tls: true }, hsts(defaultHsts, 301)], ['/api', 200],
   ] },
   { ...redirect('whole-path', { 'permanent-redirect': 'https://other.test$request_uri' }, 301, 'https://other.test$request_uri'), rows: [
-    ...['/', escaped, '/a//b/../%63'].map((path) => [path, to(301, `https://other.test${path}`)]),
+    ...['/', escaped].map((path) => [path, to(301, `https://other.test${path}`)]),
+    ['/a//b/../%63', 301, normalPath({ location: 'https://other.test/a//c' })],
   ] },
   ...['https://other.test', 'http://other.test:8080/a/', 'https://other.test/?a=b&c=d'].map((target, number) =>
     redirect(`temporal-${number}`, { 'temporal-redirect': target }, 302, target)),
@@ -106,7 +113,7 @@ export const routing = [
   { name: 'bare', annotations: { 'from-to-www-redirect': true }, paths: withEmpty, rows: [
     ['/', 200],
     ...[escaped, '/api', '/empty'].map((path) => [{ path, host: 'www.bare.demo.test' }, toHost(`http://bare.demo.test${path}`)]),
-    [{ path: '/a/', host: 'www.bare.demo.test' }, toHost('http://bare.demo.test/a')],
+    [{ path: '/a/', host: 'www.bare.demo.test' }, toHost('http://bare.demo.test/a'), keptSlash({ location: 'http://bare.demo.test/a/' })],
   ] },
   { name: 'www', host: 'www.shop.demo.test', annotations: { 'from-to-www-redirect': true }, rows: [
     ['/', 200], [{ path: '/a?b', host: 'shop.demo.test', bytes: 10 }, toHost('http://www.shop.demo.test/a?b')],
@@ -124,15 +131,17 @@ export const routing = [
   { name: 'regex', annotations: { 'use-regex': true },
     paths: ['ImplementationSpecific /u/[a-z@.]+/edit$ app', 'ImplementationSpecific /v[0-9]/.{3}$ app', 'ImplementationSpecific /e.*y empty'],
     others: [{ paths: ['Exact /exact second'] }], rows: [
-    ...['/u/a/edit', '/U/A/EDIT?a', '/u/a%40b.test/edit', '/v1/a%20b', '/v1/a%2Fb', '/v1/%C3%A4b', '/u//a/edit', '/EXACTLY'].map((path) => [path, 200]),
+    ...['/u/a/edit', '/U/A/EDIT?a', '/u/a%40b.test/edit', '/v1/a%20b', '/v1/a%2Fb', '/v1/%C3%A4b', '/EXACTLY'].map((path) => [path, 200]),
+    ['/u//a/edit', 200, ambiguousForShards],
     ...['/u/a/edit/', '/x/u/a/edit', '/v1/%20', '/v1/%C3%A4bc'].map((path) => [path, 404]), ...errors({ path: '/v1/abc' }), ['/empty', 503],
   ] },
   { name: 'rewrite', annotations: { 'rewrite-target': '/$2', 'x-forwarded-prefix': '/app' }, nginx: rewrite('/$2', 'proxy_set_header X-Forwarded-Prefix /app;'),
     paths: ['ImplementationSpecific /app(/|$)(.*) app', 'ImplementationSpecific /api(/|$)(.*) second', 'ImplementationSpecific /empty(/|$)(.*) empty'],
     fields: ['backend.x-forwarded-prefix'], rows: [
     ['/app', gets('/')], ['/APP/A/b/?c=%26+d', gets('/A/b/?c=%26+d')], ['/api/a', gets('/a', 'second')], ['/apple', 404],
-    ...['/app/a%20b%3F%25%23', '/app/%C3%A4', '/%61pp/a', '/app/a%2Fb', '/app/a%40b', '/app/a//b', '/app/a/../b', '/app/a%2F..%2Fb'].map((path) => [path, 200]),
-    ['/app/..%2Fsecret', 404],
+    ...['/app/a%20b%3F%25%23', '/app/%C3%A4', '/%61pp/a', '/app/a/../b'].map((path) => [path, 200]),
+    ...['/a%2Fb', '/a%40b', '/a//b'].map((rest) => [`/app${rest}`, 200, keptEscapes({ 'backend.url': rest })]),
+    ['/app/a%2F..%2Fb', 200, ambiguousForShards], ['/app/..%2Fsecret', 404, ambiguous],
     [{ path: '/app/a', 'x-forwarded-prefix': '/own' }, { 'backend.x-forwarded-prefix': '/app' }], ...errors({ path: '/app/a' }),
     [{ path: '/app/a', reply: { status: 302, headers: { location: '/login' } } }, to(302, '/login')],
     ['/empty/a', { lua: 'balancer.lua', status: 503 }],
@@ -147,7 +156,7 @@ export const routing = [
   { name: 'same-target', annotations: { 'rewrite-target': '/', 'x-forwarded-prefix': '/app' }, fields: ['backend.x-forwarded-prefix'],
     rows: [[escaped, gets(escaped)]] },
   { name: 'only-prefix', annotations: { 'x-forwarded-prefix': '/app' }, fields: ['backend.x-forwarded-prefix'], rows: [
-    ['/', 200], [{ 'x-forwarded-prefix': '/own' }, 200],
+    ['/', 200], [{ 'x-forwarded-prefix': '/own' }, 200, { 'backend.x-forwarded-prefix': null, because: 'only trusted proxies can send X-Forwarded-*' }],
   ] },
   { name: 'rewrite-url', annotations: { 'rewrite-target': url }, nginx: rewrite(url), paths: ['Prefix /old app'], rows: [
     ['/old/a', to(302, url)], ['/old?a=%26', to(302, `${url}?a=%26`)],
@@ -176,9 +185,35 @@ export const routing = [
 
   protocol('HTTP', 'http', 'app'), protocol('HTTPS', 'https', 'secure'), protocol('unknown', 'http', 'app'),
   { ...protocol('https', 'https', 'secure'), name: 'lower-case' },
-  { name: 'mismatch', annotations: { 'backend-protocol': 'HTTPS' }, scheme: 'https', rows: [['/', 502]] },
+  { name: 'mismatch', annotations: { 'backend-protocol': 'HTTPS' }, scheme: 'https', rows: [
+    ['/', 502, { status: 503, because: 'a failed handshake counts as a failed connection' }],
+  ] },
   grpcProtocol('grpc', 'grpc', ['Prefix / grpc']), grpcProtocol('grpcs', 'grpcs', ['Prefix / grpcs']),
-  { ...grpcProtocol('grpc-empty', 'grpc', ['Prefix / empty']), rows: [[grpc, 503]] },
+  { ...grpcProtocol('grpc-empty', 'grpc', ['Prefix / empty']), rows: [
+    [grpc, 503, { status: 200, 'grpc-status': '14', because: 'a gRPC client gets UNAVAILABLE, which is also how it reads 503' }],
+  ] },
+
+  { name: 'cookies', annotations: { 'proxy-cookie-domain': 'internal.test public.test', 'proxy-cookie-path': '/app/ /' }, paths: withEmpty,
+    nginx: 'proxy_cookie_domain internal.test public.test; proxy_cookie_path /app/ /;', rows: [
+    [setting('a=1; Domain=internal.test; Path=/app/b'), { 'set-cookie': ['a=1; Domain=public.test; Path=/b'] }], ['/empty', 503],
+    ...['a=1; domain=INTERNAL.test', 'a=1; Domain=x.internal.test; Path=/app', 'a=1; Domain=internal.test.b; Path=/APP/',
+      'path=/app/', ['a=1; Path=/app/a', 'b=2', 'c=3; Path=/app/c']].map((cookie) => [setting(cookie), 200]),
+    [setting('a=1; domain=.internal.test'), 200, { 'set-cookie': ['a=1; domain=public.test'], because: 'browsers ignore the first dot of a domain' }],
+    [setting('a=1;path=/app/;Secure'), 200, { 'set-cookie': ['a=1;path=/;Secure'], because: 'browsers ignore spaces between attributes' }],
+    [{ ...setting('a=1; Path=/app/', 500), path: '/api' }, 500],
+  ] },
+  { name: 'locations-of-backend', annotations: { 'proxy-redirect-from': 'http://internal.test/', 'proxy-redirect-to': 'https://$host/app/' },
+    nginx: 'proxy_redirect http://internal.test/ https://$host/app/;', paths: withEmpty, rows: [
+    [moved(`http://internal.test${escaped}`), to(302, `https://locations-of-backend.demo.test/app${escaped}`)], ['/empty', 503],
+    ...['http://internal.test', 'http://INTERNAL.test/a', 'http://other.test/?http://internal.test/', '/a'].map((each) => [moved(each), 302]),
+    [moved('http://internal.test/a', 201), 201],
+    [{ reply: { headers: { refresh: '1; url=http://internal.test/a' } } }, { refresh: '1; url=https://locations-of-backend.demo.test/app/a' }],
+  ] },
+  { name: 'relative-location', annotations: { 'proxy-redirect-from': 'http://internal.test/', 'proxy-redirect-to': '/app/' },
+    nginx: 'proxy_redirect http://internal.test/ /app/;', rows: [
+    [moved('http://internal.test/a'), 302, { location: '/app/a', because: 'a client completes the path to the same URL' }],
+  ] },
+  { name: 'only-from', annotations: { 'proxy-redirect-from': 'http://internal.test/' }, rows: [[moved('http://internal.test/a'), 302]] },
 
   errorPages('intercepted', false), errorPages('not-intercepted', true),
 ];
