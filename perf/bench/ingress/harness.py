@@ -257,21 +257,23 @@ class Scenario:
     name: str
     run: Callable[[Site], object]
     flags: Flags
+    alone: bool
+    """Whether it needs an `up` of its own. In ingress-nginx, each test has a new controller."""
 
 
 SCENARIOS: list[Scenario] = []
 
 
-def scenario(source: str, flags: Flags = NO_FLAGS) -> Callable[[Callable[[Site], None]], None]:
+def scenario(source: str, flags: Flags = NO_FLAGS, *, alone: bool = False) -> Callable[[Callable[[Site], None]], None]:
     """Registers one test of `source`, a file below test/e2e of ingress-nginx."""
 
     def register(function: Callable[[Site], None]) -> None:
-        SCENARIOS.append(Scenario(f"{source}: {function.__name__.replace('_', ' ')}", function, flags))
+        SCENARIOS.append(Scenario(f"{source}: {function.__name__.replace('_', ' ')}", function, flags, alone))
 
     return register
 
 
-def scenarios(source: str, cases: Mapping[str, Case]) -> Callable[[Callable[[Site, Case], None]], None]:
+def scenarios(source: str, cases: Mapping[str, Case], *, alone: bool = False) -> Callable[[Callable[[Site, Case], None]], None]:
     """Registers several tests of `source` that differ only in their data."""
 
     def register(function: Callable[[Site, Case], None]) -> None:
@@ -279,6 +281,6 @@ def scenarios(source: str, cases: Mapping[str, Case]) -> Callable[[Callable[[Sit
             function(site, case)
 
         for name, case in cases.items():
-            SCENARIOS.append(Scenario(f"{source}: {function.__name__.replace('_', ' ')} {name}", partial(run, case), NO_FLAGS))
+            SCENARIOS.append(Scenario(f"{source}: {function.__name__.replace('_', ' ')} {name}", partial(run, case), NO_FLAGS, alone))
 
     return register

@@ -2,6 +2,8 @@
 
 A test is behavioural if it checks a response, or what a backend has got. Each scenario has the input and the expectation
 of one such test, apart from the pages and the Server header of nginx. differences.toml lists those that fail or do not run.
+
+`up` has the settings of the chart values `ingress.exact`, `ingress.sharedHosts` and `operator.externalNames`.
 """
 
 import argparse
@@ -14,6 +16,7 @@ import tomllib
 import traceback
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
 import network
@@ -52,10 +55,11 @@ def run_all(programs: Path, folder: Path, selected: list[Scenario], verbose: boo
     numbers = itertools.count()
     with ThreadPoolExecutor(PARALLEL_UPS) as pool:
         workers = []
-        for flags in dict.fromkeys(scenario.flags for scenario in selected):
-            group = [(index, scenario) for index, scenario in enumerate(selected) if scenario.flags == flags]
+        for flags in dict.fromkeys(scenario.flags for scenario in selected if not scenario.alone):
+            group = [(index, scenario) for index, scenario in enumerate(selected) if scenario.flags == flags and not scenario.alone]
             queue = iter(group)
             workers += [pool.submit(work, next(numbers), flags, queue) for _ in range(min(PARALLEL_UPS, 1 + len(group) // 20))]
+        workers += [pool.submit(work, next(numbers), one.flags, iter([(index, one)])) for index, one in enumerate(selected) if one.alone]
         for worker in workers:
             worker.result()
     return outcomes
@@ -85,6 +89,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--programs", type=Path, required=True, help="the folder with shardway, operator, shard-proxy and echo-backend")
     parser.add_argument("--verbose", action="store_true", help="also print passed scenarios, details of known differences, and the report of migrate")
+    parser.add_argument("--defaults", action="store_true", help="run without ingress.exact, and print only the count")
     parser.add_argument("filter", nargs="?", default="", help="run the scenarios with this text in their name; their share can be any")
     arguments = parser.parse_args()
     network.enter_namespace()
@@ -99,14 +104,19 @@ def main() -> int:
     selected = [scenario for scenario in SCENARIOS if arguments.filter in scenario.name]
     if not selected:
         parser.error(f"no scenario has {arguments.filter!r} in its name")
+    if arguments.defaults:
+        selected = [replace(one, flags=replace(one.flags, exact=False)) for one in selected]
 
     with tempfile.TemporaryDirectory(prefix="ingress-") as folder:
         network.prepare(Path(folder))
         outcomes = run_all(arguments.programs.resolve(), Path(folder), selected, arguments.verbose)
 
-    verdicts = [judge(one.name, outcomes[one.name], known.get(one.name), arguments.verbose) for one in selected]
+    if arguments.defaults:
+        verdicts = [judge(name, outcome, None, verbose=False) for name, outcome in outcomes.items() if outcome.error]
+    else:
+        verdicts = [judge(one.name, outcomes[one.name], known.get(one.name), arguments.verbose) for one in selected]
     passed = sum(not outcome.differences and not outcome.error for outcome in outcomes.values())
-    if not arguments.filter:
+    if not arguments.filter and not arguments.defaults:
         for group in listed["not-run"]:
             print(f"not run: {group['count']} of {group['source']}: {group['reason']}")
         verdicts.append(100 * passed >= REQUIRED_PERCENT * len(selected))

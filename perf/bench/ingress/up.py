@@ -10,9 +10,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from certificates import RSA, issue
+
 Manifest = dict[str, Any]
 DEFAULT_CERTIFICATE = "default-certificate"
 CONTROLLER_NAMESPACE = "ingress-nginx"
+RELEASE_NAMESPACE = "shardway-system"
+SELF_SIGNED = "shardway-self-signed"
 
 
 def eventually(condition: Callable[[], object], seconds: float) -> bool:
@@ -34,16 +38,40 @@ class Flags:
 
     external_names: bool = True
     default_certificate: bool = False
+    exact: bool = True
+    """The value `ingress.exact` of the chart."""
+
+    @property
+    def certificate(self) -> str | None:
+        if self.default_certificate:
+            return f"{CONTROLLER_NAMESPACE}/{DEFAULT_CERTIFICATE}"
+        return f"{RELEASE_NAMESPACE}/{SELF_SIGNED}" if self.exact else None
 
     def environment(self) -> dict[str, str]:
         values = {"SHARDWAY_INGRESS_SHARED_HOSTS": "true", "SHARDWAY_EXTERNAL_NAMES": json.dumps(self.external_names)}
-        if self.default_certificate:
-            values["SHARDWAY_INGRESS_DEFAULT_CERTIFICATE"] = f"{CONTROLLER_NAMESPACE}/{DEFAULT_CERTIFICATE}"
+        if self.exact:
+            values["SHARDWAY_INGRESS_EXACT"] = "true"
+        if self.certificate:
+            values["SHARDWAY_INGRESS_DEFAULT_CERTIFICATE"] = self.certificate
         return values
 
     def for_migrate(self) -> list[str]:
-        certificate = ["--default-certificate", f"{CONTROLLER_NAMESPACE}/{DEFAULT_CERTIFICATE}"]
-        return ["--shared-hosts", *(certificate if self.default_certificate else [])]
+        certificate = ["--default-certificate", self.certificate] if self.certificate else []
+        return ["--shared-hosts", *certificate, *(["--exact"] if self.exact else [])]
+
+
+def objects_of_chart(flags: Flags, folder: Path) -> list[Manifest]:
+    """What helm/shardway/templates/ingress.yaml creates for `ingress.exact`."""
+    if not flags.exact:
+        return []
+    spec = {"ingressClassName": "shardway", "rules": [{}]}
+    objects = [manifest("networking.k8s.io/v1", "Ingress", RELEASE_NAMESPACE, "shardway-unknown-hosts", spec=spec)]
+    # The release is older than the Ingresses of a scenario.
+    objects[0]["metadata"]["creationTimestamp"] = "2023-01-01T00:00:00Z"
+    if not flags.default_certificate:
+        new = issue(folder / SELF_SIGNED, "ingress.local", "subjectAltName=DNS:ingress.local", "basicConstraints=CA:FALSE", key=RSA)
+        objects.append(manifest("v1", "Secret", RELEASE_NAMESPACE, SELF_SIGNED, type="kubernetes.io/tls", stringData=new.as_secret()))
+    return objects
 
 
 class Up:
@@ -54,6 +82,7 @@ class Up:
         self._command: list[str | Path] = [programs / "shardway", "--data", self.folder / "data"]
         self._version = 0
         self._manifests.mkdir(parents=True)
+        self._of_chart = objects_of_chart(flags, self.folder)
         self._write([], {})
         options = ["--shards", "1", "--no-console", "--address-range", f"127.{100 + number}.0.0/16"]
         with self._log.open("w") as log:
@@ -88,7 +117,7 @@ class Up:
             manifest("v1", "ConfigMap", CONTROLLER_NAMESPACE, "ingress-nginx-controller", data=config),
         ]
         draft = self.folder / "draft"
-        draft.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects + own}))
+        draft.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects + own + self._of_chart}))
         draft.replace(self._manifests / "scenario.json")
         return marker
 

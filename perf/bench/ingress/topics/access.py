@@ -5,7 +5,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 from client import Tls
-from harness import Site, scenario, scenarios
+from harness import Reply, Site, scenario, scenarios
 from servers import Request, Response
 from up import eventually
 
@@ -128,17 +128,30 @@ def line_before_tls(s: Site) -> None:
     s.get(preamble=proxy_line(1234), tls=Tls(s.host)).ok().forwarded(from_proxy(s, 1234, "https") | {"x-scheme": "https"})
 
 
-@scenarios(PROXY, {"an unknown proxy": False, "a trusted proxy": True})
-def forwarded_address_from(s: Site, is_trusted: bool) -> None:
+def expect_client_address(s: Site, address: str) -> Reply:
     use_proxy_protocol(s)
     s.config["use-forwarded-headers"] = "true"
-    if is_trusted:
-        s.config["proxy-real-ip-cidr"] = "127.0.0.0/8,192.0.2.1/32"
     s.ingress()
-    reply = s.get("/", {"X-Forwarded-For": "192.0.2.77"}, preamble=proxy_line(1234)).ok()
-    reply.forwarded(from_proxy(s, 1234, "http", "192.0.2.77" if is_trusted else "192.0.2.1"))
+    return s.get("/", {"X-Forwarded-For": "192.0.2.77"}, preamble=proxy_line(1234)).ok().forwarded(from_proxy(s, 1234, "http", address))
+
+
+@scenario(PROXY)
+def forwarded_address_from_a_trusted_proxy(s: Site) -> None:
+    s.config["proxy-real-ip-cidr"] = "127.0.0.0/8,192.0.2.1/32"
+    expect_client_address(s, "192.0.2.77")
+
+
+@scenario(PROXY)
+def forwarded_address_from_an_unknown_proxy(s: Site) -> None:
+    """The test of ingress-nginx looks for the text 192.168.0.1, which the claimed address 192.168.0.111 also contains.
+
+    It leaves `proxy-real-ip-cidr` at 0.0.0.0/0, so nginx.tmpl believes the claim. The second request is from a proxy outside the list.
+    """
+    expect_client_address(s, "192.0.2.77")
+    s.config["proxy-real-ip-cidr"] = "127.0.0.0/8"
+    reply = expect_client_address(s, "192.0.2.1")
     is_believed = reply.answer.seen.get("headers", {}).get("x-forwarded-for", "").startswith("192.0.2.77")
-    s.restriction(is_trusted or not is_believed, "the backend gets the client's X-Forwarded-For", "use-forwarded-headers")
+    s.restriction(not is_believed, "the backend gets the client's X-Forwarded-For", "proxy-real-ip-cidr")
 
 
 @scenario("annotations/limitconnections.go")

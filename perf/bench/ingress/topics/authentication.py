@@ -7,7 +7,7 @@ from servers import SIGNED_IN, basic
 
 AUTH = "annotations/auth.go"
 GLOBAL = "settings/global_external_auth.go"
-# The tests of ingress-nginx use bcrypt with the cost 14.
+# The tests of ingress-nginx use bcrypt with the cost 14. A shard pauses for seconds after such a check, so these scenarios run alone.
 HASH = "$2b$14$S.W0SVRl43stmeN7Zzz8QO6Rx6vADpWIwzYf1zocuGsOA3OuoRmC."
 USER = basic("grace", "secret")
 PASSWORDS = {"auth-type": "basic", "auth-secret": "passwords", "auth-realm": "staff only"}
@@ -41,7 +41,7 @@ def missing_secret(s: Site) -> None:
     s.get().stopped(503, by="auth-secret")
 
 
-@scenarios(AUTH, {"no password": {}, "a wrong password": basic("eve", "guess")})
+@scenarios(AUTH, {"no password": {}, "a wrong password": basic("eve", "guess")}, alone=True)
 def basic_refuses(s: Site, headers: dict[str, str]) -> None:
     s.ingress(passwords(s))
     s.get("/", headers).stopped(401, by="auth-type")
@@ -53,13 +53,13 @@ def refusal_has_cors_headers(s: Site) -> None:
     s.get().stopped(401, by="auth-type").header("Access-Control-Allow-Origin", "*")
 
 
-@scenario(AUTH)
+@scenario(AUTH, alone=True)
 def basic_accepts_a_password(s: Site) -> None:
     s.ingress(passwords(s))
     s.get("/", USER).ok()
 
 
-@scenario(AUTH)
+@scenario(AUTH, alone=True)
 def basic_accepts_a_password_from_a_map(s: Site) -> None:
     s.secret("passwords", {"grace": HASH})
     s.ingress(PASSWORDS | {"auth-secret-type": "auth-map"})
@@ -197,7 +197,10 @@ def global_cache_outlives_the_authorizer(s: Site) -> None:
     s.get("/private", SIGNED_IN).ok()
 
 
-@scenarios("settings/no_auth_locations.go", {"without a password": ("/", {}), "with a password": ("/", USER), "to the exception": ("/open", USER)})
+REQUESTS = {"without a password": ("/", {}), "with a password": ("/", USER), "to the exception": ("/open", USER)}
+
+
+@scenarios("settings/no_auth_locations.go", REQUESTS, alone=True)
 def request(s: Site, case: tuple[str, dict[str, str]]) -> None:
     s.config["no-auth-locations"] = "/open"
     s.ingress(passwords(s), "/", "/open")
@@ -214,7 +217,7 @@ def nothing_to_satisfy(s: Site) -> None:
         s.get().ok().forwarded({"host": s.host})
 
 
-@scenario("annotations/satisfy.go")
+@scenario("annotations/satisfy.go", alone=True)
 def password_or_authorizer(s: Site) -> None:
     s.ingress(passwords(s) | external(s) | {"satisfy": "any"})
     s.get("/", USER).ok()
