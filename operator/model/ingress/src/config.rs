@@ -220,7 +220,14 @@ impl Keys<'_> {
     }
 
     fn snippet(&mut self, key: &'static str, within: Block, variables: &Variables) -> Snippet {
-        let snippet = self.restriction(key, |text| Snippet::parse(text, within, variables));
+        let snippet = self.restriction(key, |text| {
+            let snippet = Snippet::parse(text, within, variables)?;
+            // The namespace of each host would need a ReferenceGrant.
+            if snippet.upstreams().next().is_some() {
+                return Err("location: proxy_pass needs the server-snippet of an Ingress".into());
+            }
+            Ok(snippet)
+        });
         let snippet = snippet.unwrap_or_else(|| Snippet::new(variables));
         for cause in &snippet.losses {
             self.lose(key, Scope::Host, cause);

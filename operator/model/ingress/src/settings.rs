@@ -271,6 +271,16 @@ fn snippet(
     if let Some(message) = snippet.omitted() {
         annotations.report(name, Verdict::Omitted, &message);
     }
+    for upstream in snippet.upstreams() {
+        let mut message = "a location with proxy_pass has the default timeouts, and no limit for bodies. As in nginx, the other annotations do not restrict it".to_owned();
+        if upstream.namespace != annotations.namespace() {
+            message += &format!(
+                ". It needs a ReferenceGrant for HTTPRoutes in the namespace {}",
+                upstream.namespace
+            );
+        }
+        annotations.report(name, Verdict::Changed, &message);
+    }
     if snippet.needs_actions() {
         annotations.require_level_4(name);
     }

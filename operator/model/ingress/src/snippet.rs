@@ -5,6 +5,7 @@ mod flow;
 mod headers;
 mod syntax;
 mod text;
+mod upstream;
 mod variables;
 
 pub(crate) use self::condition::Split;
@@ -12,6 +13,7 @@ pub(crate) use self::flow::{Answer, Branch, Content, NewTarget};
 pub(crate) use self::headers::{HeaderLine, Replacement, Source};
 use self::syntax::Directive;
 pub(crate) use self::text::{Cases, Guard, LocationPart, Piece, Test, Text};
+pub(crate) use self::upstream::Upstream;
 pub(crate) use self::variables::Variables;
 use crate::pattern::Pattern;
 use crate::reply::Reply;
@@ -56,6 +58,8 @@ pub(crate) struct Snippet {
     /// At most one guard holds.
     pub(crate) rewrites: Vec<(Guard, NewTarget)>,
     pub(crate) locations: Vec<(Pattern, Snippet)>,
+    /// In one of the `locations`, the backend for the requests that get no answer.
+    pub(crate) upstream: Option<Upstream>,
     /// With their values at the end of the snippet.
     pub(crate) variables: Variables,
     /// The requests for which no `break` has ended the snippet.
@@ -75,6 +79,8 @@ pub(crate) enum Block {
     Location,
     /// One that a `server-snippet` defines. It must answer its requests.
     OwnLocation,
+    /// One that a `server-snippet` defines, with `proxy_pass`.
+    Proxying,
     /// The location that calls the authorizer.
     Authorizer,
 }
@@ -145,6 +151,13 @@ impl Snippet {
             && self.answers.is_empty()
             && self.rewrites.is_empty()
             && self.host.is_none())
+    }
+
+    /// The backends of its locations.
+    pub(crate) fn upstreams(&self) -> impl Iterator<Item = &Upstream> {
+        self.locations
+            .iter()
+            .filter_map(|(_, block)| block.upstream.as_ref())
     }
 
     /// Whether `block` is the body of one of its locations.
@@ -242,6 +255,19 @@ impl Snippet {
             _ if is_in(UNNEEDED)
                 || within == Block::Server && is_in(SET_BY_LOCATIONS)
                 || within == Block::Http && is_in(DEFINITIONS) => {}
+            (
+                [
+                    "proxy_pass"
+                    | "proxy_connect_timeout"
+                    | "proxy_read_timeout"
+                    | "proxy_send_timeout",
+                    _,
+                ],
+                None,
+                Block::Proxying,
+            ) if branch.is_none() => {}
+            (["proxy_set_header", name, _], None, Block::Proxying)
+                if name.eq_ignore_ascii_case("host") => {}
             _ if is_in(HARMLESS) => {
                 if self.omissions.len() < LOSSES_MAX
                     && self.omissions.iter().all(|known| known != words[0])
@@ -323,7 +349,9 @@ impl Snippet {
                         .into(),
                 );
             }
-            (["proxy_set_header", name, "$remote_user"], _) if self.user_header.is_none() => {
+            (["proxy_set_header", name, "$remote_user"], Block::Location | Block::Server)
+                if self.user_header.is_none() =>
+            {
                 self.user_header = Some(headers::header_name(name)?);
             }
             (["proxy_set_header" | "grpc_set_header", name, value], _) => {
@@ -386,18 +414,21 @@ impl Snippet {
             ["^~", path] | [path] => Pattern::start(path),
             _ => Err(unsupported()),
         }?;
-        let mut block = Self::of_block(body, Block::OwnLocation, &self.variables);
+        let upstream = Upstream::of_location(body).transpose()?;
+        let within = upstream
+            .as_ref()
+            .map_or(Block::OwnLocation, |_| Block::Proxying);
+        let mut block = Self::of_block(body, within, &self.variables);
         if let Some(loss) = block.losses.first() {
             return Err(loss.clone());
         }
         // Without a backend, nginx looks for a file, and finds none.
         let not_found = (!block.answers.is_empty()).then(|| Reply::text(404, None));
-        block.reply = Some(
-            block
-                .reply
-                .or(not_found)
-                .ok_or("it needs `deny all` or `return`")?,
-        );
+        if upstream.is_none() {
+            let reply = block.reply.or(not_found);
+            block.reply = Some(reply.ok_or("it needs `deny all`, `return` or `proxy_pass`")?);
+        }
+        block.upstream = upstream;
         // Each block would keep a copy.
         block.variables = Variables::default();
         self.locations.push((pattern, block));

@@ -606,3 +606,37 @@ fn a_host_that_no_tls_entry_lists_gets_all_certificates() {
         );
     }
 }
+
+#[test]
+fn a_location_with_proxy_pass_gets_no_grant_and_no_annotation_of_the_paths() {
+    let converted = |directives: &str| {
+        let snippet = format!("location /files {{ {directives} }}");
+        beside_others(&json!({"server-snippet": snippet, "upstream-vhost": "inner.test"}))
+    };
+    let conversion = converted(
+        "rewrite ^/files/(.*) /$1 break; proxy_pass http://files.b.svc.cluster.local:81;",
+    );
+    let rule = conversion
+        .rules()
+        .find(|rule| rule["backendRefs"][0]["name"] == "files")
+        .unwrap();
+    assert_eq!(
+        rule["backendRefs"],
+        json!([{"name": "files", "namespace": "b", "port": 81}])
+    );
+    assert_eq!(
+        rule["filters"][1]["urlRewrite"]["hostname"],
+        "files.b.svc.cluster.local"
+    );
+    assert!(conversion.grants.is_empty());
+    for refused in [
+        "proxy_pass http://files.b.svc/other;",
+        "proxy_pass http://$http_x.b.svc;",
+        "proxy_pass http://files.example.com;",
+        "allow 10.0.0.0/8; deny all; proxy_pass http://files.a.svc;",
+        "proxy_set_header X-User $remote_user; proxy_pass http://files.a.svc;",
+        "if ($arg_a) { proxy_pass http://one.a.svc; } proxy_pass http://files.a.svc;",
+    ] {
+        assert_eq!(converted(refused).served(), "other", "{refused}");
+    }
+}

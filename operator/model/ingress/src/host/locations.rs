@@ -17,7 +17,7 @@ use crate::reply::Reply;
 use crate::rewrite::Rewrite;
 use crate::services::Backend;
 use crate::settings::Annotated;
-use crate::snippet::{Block, Snippet};
+use crate::snippet::{Block, Snippet, Upstream};
 
 pub(crate) struct Location<'a> {
     pub(crate) source: &'a Annotated<'a>,
@@ -35,6 +35,8 @@ pub(crate) struct Location<'a> {
 
 pub(crate) enum Target<'a> {
     Forward(Forward<'a>),
+    /// A location of a `server-snippet`. The annotations for paths do not apply to it.
+    Upstream(&'a Upstream),
     Reply(Reply),
     /// A restriction is lost, so the location answers with this status.
     Refusal(u32),
@@ -75,9 +77,12 @@ impl<'a> Location<'a> {
         source: &'a Annotated<'a>,
         (pattern, block): &'a (Pattern, Snippet),
     ) -> Option<Self> {
+        let reply = block.reply.clone().map(Target::Reply);
         Some(Self {
             block: Some(block),
-            ..Self::replying(source, pattern.clone(), block.reply.clone()?)
+            pattern: pattern.clone(),
+            target: reply.or(block.upstream.as_ref().map(Target::Upstream))?,
+            ..Self::refusing_all(source)
         })
     }
 

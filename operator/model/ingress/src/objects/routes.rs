@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::output::Output;
 use super::rules::{Purpose, Rules, redirect_filter};
 use crate::config::Config;
-use crate::host::{Host, Location};
+use crate::host::{Host, Location, Target};
 use crate::names::Naming;
 use crate::settings::Annotated;
 use crate::values::Parsed;
@@ -33,6 +33,8 @@ enum Treatment {
         skips_authentication: bool,
         permits_http: bool,
     },
+    /// A location of a snippet has only the restrictions of its server.
+    Upstream,
     /// nginx runs `return` before the redirect to HTTPS, and before all checks.
     Reply,
 }
@@ -58,7 +60,11 @@ impl<'a> Routes<'a> {
                 permits_http,
             } = treatment
             else {
-                self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
+                if treatment == Treatment::Reply {
+                    self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
+                } else {
+                    self.add_upstreams(rules, output);
+                }
                 continue;
             };
             let mut names = Vec::new();
@@ -140,7 +146,20 @@ impl<'a> Routes<'a> {
         Ok(())
     }
 
+    fn add_upstreams(self, rules: Vec<Vec<Value>>, output: &mut Output<'_>) {
+        // Without a certificate of the client, port 80 must not reach a backend.
+        let port = self.host.client_validation.map(|_| 443);
+        for name in self.add_routes(Kind::HttpRoute, "-snippet", port, rules, output) {
+            let (key, route) = (&self.source.ingress.key, (Kind::HttpRoute, name.as_str()));
+            let security = json!({"clientIPs": {"deny": self.config.blocked}});
+            output.add_policy(key, Kind::SecurityPolicy, route, security);
+        }
+    }
+
     fn treatment(self, location: &Location<'_>) -> Treatment {
+        if matches!(location.target, Target::Upstream(_)) {
+            return Treatment::Upstream;
+        }
         let Some(path) = location.path.filter(|_| location.forward().is_some()) else {
             return Treatment::Reply;
         };

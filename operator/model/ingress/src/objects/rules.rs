@@ -49,6 +49,10 @@ pub(super) fn redirect_filter(redirect: &Value) -> Value {
     json!({"type": "RequestRedirect", "requestRedirect": redirect})
 }
 
+fn host_filter(host: &str) -> Value {
+    json!({"type": "URLRewrite", "urlRewrite": {"hostname": host}})
+}
+
 impl<'a> Rules<'a> {
     pub(super) fn new(
         host: &'a Host<'a>,
@@ -81,6 +85,15 @@ impl<'a> Rules<'a> {
                         .chain([self.reply_filter(reply, output)]),
                 );
                 vec![json!({"matches": [{"path": path_match}], "filters": filters})]
+            }
+            Target::Upstream(upstream) => {
+                let filters = self.snippet_filters(Purpose::Forward(location), output)?;
+                let host = upstream.host.as_deref().map(host_filter);
+                let filters = Vec::from_iter(filters.into_iter().chain([host]));
+                let backend = upstream.reference(self.source.namespace());
+                vec![
+                    json!({"matches": [{"path": path_match}], "filters": filters, "backendRefs": [backend]}),
+                ]
             }
             Target::Forward(forward) => {
                 let filters = self.snippet_filters(Purpose::Forward(location), output)?;
@@ -122,10 +135,7 @@ impl<'a> Rules<'a> {
             actions,
             request,
             response,
-            settings
-                .upstream_host
-                .as_ref()
-                .map(|host| json!({"type": "URLRewrite", "urlRewrite": {"hostname": host}})),
+            settings.upstream_host.as_deref().map(host_filter),
             forward.rewrite.as_ref().map(|rewrite| {
                 self.route_filter("rewrite", json!({"pathRewrite": rewrite}), output)
             }),
@@ -234,7 +244,7 @@ impl<'a> Rules<'a> {
                 Purpose::HttpsRedirect(_) => {
                     actions.redirect_to_forwarded_host(config.redirect_status);
                 }
-                Purpose::Forward(_)
+                Purpose::Forward(Location { path: Some(_), .. })
                     if self.source.paths.upstream_host.is_none()
                         && self.source.paths.snippet.host.is_none() =>
                 {
@@ -275,7 +285,8 @@ impl<'a> Rules<'a> {
             path,
             server_name: Some(self.host.name)
                 .filter(|name| !name.is_empty() && !name.starts_with('*')),
-            has_authorizer: self.host.authorizers.contains_key(key)
+            has_authorizer: location.path.is_some()
+                && self.host.authorizers.contains_key(key)
                 && !self.config.skips_authentication(path),
         }
     }
@@ -288,6 +299,7 @@ impl<'a> Rules<'a> {
                 .security
                 .basic_auth
                 .as_ref()
+                .and(location.path)
                 .map(|_| "authorization"),
         );
         if self.host.client_validation.is_some() && !self.host.has_nginx_headers() {

@@ -138,7 +138,7 @@ impl Snippet {
             ["permanent"] => Some(301),
             ["redirect"] => Some(302),
             [] | ["last" | "break"] if is_url => Some(302),
-            ["break"] if within == Block::Location => None,
+            ["break"] if matches!(within, Block::Location | Block::Proxying) => None,
             _ => return Err("nginx would look for another location; use a redirect, or `break` in a configuration-snippet".into()),
         };
         let is_for_all =
