@@ -93,6 +93,15 @@ test('50 parallel requests share one refresh, with the refresh token of the last
   assert.deepEqual(provider.grants, ['refresh_token']);
 });
 
+test('two shards share one refresh', async (t) => {
+  const tab = await newSession(t, shortSeconds);
+  const cookie = await cookieHeader(tab, wiki);
+  await expire(longSeconds);
+  const answers = await Promise.all(Array.from({ length: 10 }, () => statuses(wiki, { cookie })));
+  assert.deepEqual([...new Set(answers.flat())], [200]);
+  assert.deepEqual(provider.grants, ['refresh_token']);
+});
+
 test('after a refused refresh, scripts get 401 and the browser logs in again', async (t) => {
   const tab = await newSession(t, shortSeconds);
   await expire(longSeconds);

@@ -1,5 +1,6 @@
 //! The example `policies` over time: several shards, changes, mistakes, restarts and logins. `examples.rs` runs its README.
 
+mod actions;
 mod explain;
 mod issuer;
 mod logins;

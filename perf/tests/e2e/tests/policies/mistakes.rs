@@ -128,3 +128,82 @@ fn below_its_format_level_a_security_policy_refuses_all_requests() {
     demo.wait_for_status(PASSWORD, "/staff", 200);
     assert_eq!(demo.statuses("", "/staff"), [401; 2]);
 }
+
+#[test]
+fn the_passwords_of_another_namespace_need_a_grant() {
+    let demo = Demo::start(&[]);
+    demo.add("basic-auth.yaml", |text| {
+        text.replace("{name: users}", "{name: users, namespace: people}")
+            .replace(
+                "{namespace: demo, name: users}",
+                "{namespace: people, name: users}",
+            )
+    });
+    let ann = "-u ann:open-sesame";
+    demo.wait_for_problem("ReferenceGrant");
+    demo.wait_for_status(ann, "/staff", 500);
+    demo.write(
+        "grant.yaml",
+        "{apiVersion: gateway.networking.k8s.io/v1, kind: ReferenceGrant, metadata: {namespace: people, name: users},
+          spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: demo}], to: [{group: '', kind: Secret, name: users}]}}",
+    );
+    demo.wait_for_status(ann, "/staff", 200);
+    demo.write("grant.yaml", "");
+    demo.wait_for_status(ann, "/staff", 500);
+}
+
+#[test]
+fn a_policy_of_another_gateway_on_a_served_route_is_a_problem() {
+    let demo = Demo::start(&["basic-auth.yaml"]);
+    let foreign = |name: &str, route: &str| {
+        format!(
+            "---\n{{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {{namespace: demo, name: {name}}},
+              spec: {{targetRefs: [{{group: gateway.networking.k8s.io, kind: HTTPRoute, name: {route}}}], csrf: {{}}}}}}\n"
+        )
+    };
+    demo.write("foreign.yaml", &foreign("forms", "staff"));
+    demo.wait_for_problem(
+        "HTTPRoute demo/staff: SecurityPolicy forms of gateway.envoyproxy.io does not protect it",
+    );
+    // One is converted, and the other has a route that Shardway does not serve.
+    demo.write(
+        "foreign.yaml",
+        &(foreign("staff", "staff") + &foreign("forms", "other")),
+    );
+    demo.up.shardway(&["status"]).unwrap();
+}
+
+#[test]
+fn the_status_says_why_a_call_to_an_issuer_has_failed() {
+    let demo = Demo::start(&[]);
+    demo.add("oidc.yaml", |text| {
+        text.replace("127.0.0.1:5556", "127.0.0.1:9")
+    });
+    demo.wait_for_status("-H 'Accept: text/html'", "/wiki", 503);
+    perf_e2e::wait_for("the note", || {
+        let status = demo.up.shardway(&["status"]).unwrap_or_else(|text| text);
+        status
+            .contains("note: namespace demo: a call to the issuer http://127.0.0.1:9")
+            .then_some(())
+    });
+}
+
+#[test]
+fn apply_gives_its_namespace_to_the_manifests_without_one() {
+    let demo = Demo::start(&[]);
+    let [with, without] = ["with", "without"].map(|name| demo.up.data.join(format!("{name}.yaml")));
+    let text = std::fs::read_to_string(super::file("basic-auth.yaml")).unwrap();
+    std::fs::write(&without, text.replace("namespace: demo, ", "")).unwrap();
+    std::fs::write(&with, text).unwrap();
+    let apply = |file: &std::path::Path, namespace| {
+        demo.up
+            .shardway(&["apply", "-f", file.to_str().unwrap(), "-n", namespace])
+    };
+    let refusal = apply(&with, "other").unwrap_err();
+    assert!(
+        refusal.contains("is not in the namespace other"),
+        "{refusal}"
+    );
+    apply(&without, "demo").unwrap();
+    assert_eq!(demo.statuses("", "/staff"), [401; 2]);
+}
