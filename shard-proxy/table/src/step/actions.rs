@@ -211,9 +211,10 @@ impl Action {
                 .expand(values, work)?
                 .map(ResponseEdit::OnSuccess),
         );
-        for (part, template) in outcome.target.iter_mut().zip(&self.rewrite) {
+        let parts = outcome.target.iter_mut().zip(&self.rewrite);
+        for ((part, template), is_query) in parts.zip([false, false, true]) {
             if let Some(template) = template {
-                *part = Some(values.target(template, work)?);
+                *part = Some(values.target(template, is_query, work)?);
             }
         }
         outcome.reply = match &self.answer {

@@ -109,7 +109,7 @@ impl<B> Authorizer<B> {
         let exact_target = self
             .exact_target
             .as_ref()
-            .map(|text| values.target(text, work))
+            .map(|text| values.target(text, false, work))
             .transpose()?;
         let headers = self
             .call_headers

@@ -126,6 +126,13 @@ impl<'a> RequestHead<'a> {
         cookie(&self.parts.headers, name)
     }
 
+    /// As [`RequestHead::cookie`], but case and spaces do not count, as in nginx.
+    pub(super) fn similar_cookie(&self, name: &str) -> Option<&[u8]> {
+        let mut pairs = cookies(&self.parts.headers).map(split_cookie);
+        let found = pairs.find(|(own, _)| own.trim_ascii().eq_ignore_ascii_case(name.as_bytes()));
+        Some(found?.1.trim_ascii())
+    }
+
     /// All cookies with this name.
     pub(super) fn cookies<'h>(&'h self, name: &str) -> impl Iterator<Item = &'h [u8]> {
         let pairs = cookies(&self.parts.headers).map(split_cookie);

@@ -36,7 +36,15 @@ pub(super) struct Values<'v> {
     pub(super) head: &'v RequestHead<'v>,
     /// One of the ways in which servers read the path.
     pub(super) path: &'v str,
-    pub(super) groups: &'v [Vec<u8>],
+    pub(super) groups: &'v [Group],
+}
+
+/// What a part of a pattern has matched.
+#[derive(Debug)]
+pub(super) struct Group {
+    pub(super) text: Vec<u8>,
+    /// Whether it comes from the query, where `&` and `+` have their meanings already.
+    pub(super) is_of_query: bool,
 }
 
 impl<'v> Values<'v> {
@@ -55,7 +63,7 @@ impl<'v> Values<'v> {
             match part {
                 Part::Text(own) => text.extend(own.bytes()),
                 Part::Group(number) => {
-                    text.extend(self.groups.get(number - 1).ok_or(Cause::FilterFailed)?);
+                    text.extend(&self.groups.get(number - 1).ok_or(Cause::FilterFailed)?.text);
                 }
                 Part::Variable(variable) => work.spend(self.write(variable, &mut text))?,
             }
@@ -72,13 +80,40 @@ impl<'v> Values<'v> {
         header_value(&self.expand(&template.0, work)?)
     }
 
-    /// A part of a request target. A value from a header cannot end it.
-    pub(super) fn target(self, template: &Template, work: &mut Work) -> Result<String, Cause> {
+    /// Whether a part has text from the query of the request.
+    pub(super) fn is_of_query(self, part: &Part) -> bool {
+        match part {
+            Part::Text(_) => false,
+            Part::Group(number) => self
+                .groups
+                .get(number - 1)
+                .is_some_and(|group| group.is_of_query),
+            Part::Variable(variable) => matches!(
+                variable,
+                Variable::Query | Variable::Search | Variable::Target | Variable::Parameter(_)
+            ),
+        }
+    }
+
+    /// A part of a request target. A value from a header or from the path can neither end it nor add a parameter.
+    pub(super) fn target(
+        self,
+        template: &Template,
+        mut is_in_query: bool,
+        work: &mut Work,
+    ) -> Result<String, Cause> {
         let mut text = String::new();
-        for byte in self.expand(&template.0, work)? {
-            match byte.is_ascii_graphic() && !b"\"#<>`".contains(&byte) {
-                true => text.push(byte.into()),
-                false => text += &format!("%{byte:02X}"),
+        for part in &template.0 {
+            let is_own = matches!(part, Part::Text(_));
+            let is_one_value = is_in_query && !is_own && !self.is_of_query(part);
+            for byte in self.expand(std::slice::from_ref(part), work)? {
+                is_in_query |= is_own && byte == b'?';
+                let is_special =
+                    b"\"#<>`".contains(&byte) || is_one_value && b"&+;".contains(&byte);
+                match byte.is_ascii_graphic() && !is_special {
+                    true => text.push(byte.into()),
+                    false => text += &format!("%{byte:02X}"),
+                }
             }
         }
         (text.len() <= VALUE_BYTES_MAX)
@@ -128,7 +163,7 @@ impl<'v> Values<'v> {
             }
             Variable::Header(name) => return head.write_lines(name, text),
             Variable::Cookie(name) => {
-                text.extend(head.cookie(name).unwrap_or_default());
+                text.extend(head.similar_cookie(name).unwrap_or_default());
                 return head
                     .values(&http::header::COOKIE)
                     .map(|line| line.as_bytes().len())

@@ -31,6 +31,7 @@ fn variables_and_groups_change_requests_and_responses() {
              rewrite: {path: "/${2}", query: "v=${1}&${query}"},
              requestHeaders: {set: [{name: X-From, value: "${query.from} costs $$1"}]},
              responseHeaders: {set: [{name: X-Version, value: "${1}"}]}},
+            {when: [{value: "${path}", pattern: "/staff/v2/q/(.*)"}], rewrite: {path: /find, query: "for=${1}"}},
             {when: [{value: "${path}", pattern: "/staff/go/(.*)"}], redirect: {location: "/${1}"}}]"#,
     );
     demo.wait_for_status(ANN, "/staff/go/a", 302);
@@ -42,6 +43,11 @@ fn variables_and_groups_change_requests_and_responses() {
     ] {
         assert!(changed.contains(part), "{part}: {changed}");
     }
+    let escaped = demo.get(ANN, "/staff/v2/q/a&admin=1");
+    assert!(
+        escaped.contains(r#""path":"/find?for=a%26admin=1""#),
+        "{escaped}"
+    );
     let unchanged = demo.get(&format!("{ANN} -b old=1"), "/staff/v2/a");
     assert!(unchanged.contains(r#""path":"/staff/v2/a""#), "{unchanged}");
     // A group must not name the host of a redirect.

@@ -11,7 +11,7 @@ use crate::condition::expression;
 use crate::invalid::{InvalidValue, invalid};
 use crate::message::Cause;
 use crate::step::head::Peer;
-use crate::step::variables::{Values, Work, template};
+use crate::step::variables::{Group, Values, Work, template};
 
 #[derive(Debug)]
 pub(super) struct Conditions(Box<[Condition]>);
@@ -53,17 +53,17 @@ impl Conditions {
         &self,
         request: Values<'_>,
         work: &mut Work,
-    ) -> Result<Option<Vec<Vec<u8>>>, Cause> {
+    ) -> Result<Option<Vec<Group>>, Cause> {
         if matches!(request.head.peer, Peer::Unknown) && self.read(Variable::is_of_certificate) {
             return Ok(None);
         }
         let mut groups = Vec::new();
         for condition in &self.0 {
-            let value = Values {
+            let values = Values {
                 groups: &groups,
                 ..request
-            }
-            .expand(&condition.value.0, work)?;
+            };
+            let value = values.expand(&condition.value.0, work)?;
             let matches = condition
                 .expression
                 .matches(value.iter().copied(), &mut work.0);
@@ -75,7 +75,15 @@ impl Conditions {
             if let Some(engine) = &condition.groups {
                 work.spend(engine.steps(&value))?;
                 let found = engine.find(&value).ok_or(Cause::FilterFailed)?;
-                groups.extend(found.into_iter().map(<[u8]>::to_vec));
+                let is_of_query = condition
+                    .value
+                    .0
+                    .iter()
+                    .any(|part| values.is_of_query(part));
+                groups.extend(found.into_iter().map(|text| Group {
+                    text: text.to_vec(),
+                    is_of_query,
+                }));
             }
         }
         Ok(Some(groups))
