@@ -56,6 +56,9 @@ pub(super) async fn from_cluster(
         let found = list_kind(group, version, kind, plural).await;
         documents.extend(found.with_context(|| format!("list {plural}.{group}"))?);
     }
+    // Not each installation has this kind. Without it, the findings name the targets that stay open.
+    let tcp_routes = list_kind(GATEWAY_GROUP, "v1alpha2", "TCPRoute", "tcproutes").await;
+    documents.extend(tcp_routes.unwrap_or_default());
     // Without them, the findings name the Backends that are missing.
     for (group, version, kind, plural) in [
         (GROUP, "v1alpha1", "Backend", "backends"),

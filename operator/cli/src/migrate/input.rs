@@ -38,6 +38,18 @@ impl Input {
             None => "no ConfigMap of ingress-nginx was found, so its defaults apply. Yours can contain restrictions; name it with --config-map".to_owned(),
         }];
         notes.extend(namespace.map(|_| "other namespaces are not read; their Ingresses can restrict paths of the same hosts".to_owned()));
+        let streams = documents.iter().filter(|one| {
+            let names = [
+                "tcp-services",
+                "udp-services",
+                "ingress-nginx-tcp",
+                "ingress-nginx-udp",
+            ];
+            one.kind == "ConfigMap" && names.iter().any(|name| one.name.ends_with(name))
+        });
+        notes.extend(streams.map(|map| {
+            format!("the ports of {} are not converted; write a listener and a TCPRoute or UDPRoute for each", map.key())
+        }));
         let total = documents.iter().filter(|one| is_ingress(one)).count();
         documents.retain(|document| {
             document.kind == "ConfigMap" || namespace.is_none_or(|only| document.namespace == only)

@@ -26,6 +26,7 @@ const REMAINDERS: &[Remainder] = &[
     ("connection.connectionLimit.value", Omitted, "set the budget of the Tenant"),
     ("connection", Ignored, OWN_CONNECTIONS),
     ("timeout.http.requestReceivedTimeout", Changed, "shards end an upload that stalls, not one that only takes long"),
+    ("timeout.tcp.idleTimeout", Changed, "only TCP and TLS listeners use it; all of them have `clientLimits.maxTunnelIdleSeconds` of the ShardPool"),
     ("tcpKeepalive", Ignored, OWN_CONNECTIONS),
     ("http2", Ignored, OWN_CONNECTIONS),
     ("http1", Ignored, "shards always accept HTTP/1.0 and trailers"),

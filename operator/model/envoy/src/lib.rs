@@ -75,7 +75,7 @@ pub fn convert(documents: &[Document]) -> Conversion {
 
 fn read<'a>(document: &'a Document, documents: &[Document]) -> Policy<'a> {
     let mut spec = Spec::new(document.object["spec"].clone());
-    let targets = Targets::read(&mut spec, &document.namespace);
+    let targets = Targets::read(&mut spec, &document.namespace, documents);
     let merge_type = spec.text("mergeType");
     let remainders = match document.kind.as_str() {
         "SecurityPolicy" => security::convert(&mut spec, document, documents),

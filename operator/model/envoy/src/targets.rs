@@ -30,13 +30,27 @@ pub(crate) struct Targets {
 }
 
 impl Targets {
-    pub(crate) fn read(spec: &mut Spec, namespace: &str) -> Self {
+    pub(crate) fn read(spec: &mut Spec, namespace: &str, documents: &[Document]) -> Self {
         let reference = |item: &mut Spec| {
             let is_local = item
                 .text("namespace")
                 .is_none_or(|other| other == namespace);
             let name = item.text("name");
             let target = json!({"name": name, "sectionName": item.take("sectionName")});
+            let is_route = |one: &&Document| {
+                one.kind == "TCPRoute" && one.namespace == namespace && target["name"] == one.name
+            };
+            let is_tcp = is_local && item.peek("kind") == "TCPRoute";
+            if let Some(listener) = documents
+                .iter()
+                .filter(|_| is_tcp)
+                .find(is_route)
+                .and_then(only_listener)
+            {
+                item.take("group");
+                item.take("kind");
+                return Some(listener);
+            }
             with_kind(item, target, is_local && name.is_some())
         };
         let mut references = spec.each("targetRef", reference);
@@ -184,6 +198,21 @@ pub(crate) fn service(backend: &Value, namespace: &str) -> Option<ObjectKey> {
     Some(Kind::Service.object(backend["namespace"].as_str().unwrap_or(namespace), name))
 }
 
+/// A TCP listener has one route, so its policy can replace that of the route.
+fn only_listener(route: &Document) -> Option<Value> {
+    let [parent] = Vec::from_iter(items(&route.object["spec"]["parentRefs"]))[..] else {
+        return None;
+    };
+    let is_local = parent
+        .get("namespace")
+        .is_none_or(|name| *name == route.namespace);
+    let (kind, section) = (
+        parent["kind"].as_str().unwrap_or("Gateway"),
+        parent.get("sectionName")?,
+    );
+    is_local.then(|| json!({"group": GATEWAY_GROUP, "kind": kind, "name": parent["name"], "sectionName": section}))
+}
+
 /// Completes a target. `None` if our policies cannot have it.
 fn with_kind(item: &mut Spec, mut target: Value, is_usable: bool) -> Option<Value> {
     item.take("group");
@@ -191,7 +220,7 @@ fn with_kind(item: &mut Spec, mut target: Value, is_usable: bool) -> Option<Valu
         .text("kind")
         .filter(|kind| is_usable && KINDS.contains(&kind.as_str()));
     if kind.is_none() {
-        let message = "this target is open, because it gets no policy. A policy can target Gateways, their listeners, ListenerSets, HTTPRoutes and GRPCRoutes of its own namespace";
+        let message = "this target is open, because it gets no policy. A policy can target Gateways, their listeners, ListenerSets, HTTPRoutes and GRPCRoutes of its own namespace. For a TCPRoute, write a policy for its listener";
         item.remark("", Verdict::Omitted, message);
     }
     target["group"] = json!(GATEWAY_GROUP);

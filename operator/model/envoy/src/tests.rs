@@ -19,6 +19,8 @@ const OTHERS: &str = "
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: inner}, spec: {listeners: [{name: db, protocol: TCP}]}}
 ---
+{apiVersion: gateway.networking.k8s.io/v1, kind: TCPRoute, metadata: {name: db}, spec: {parentRefs: [{name: inner, sectionName: db}]}}
+---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: app}, spec: {parentRefs: [{name: web}], rules: [{backendRefs: [{name: app}]}]}}
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: far, namespace: far},
@@ -74,6 +76,10 @@ fn fields_get_their_counterparts() {
         (security, "cors: {allowOrigins: ['https://a.test'], maxAge: 1h30m}".into(), security, "/cors/maxAge", json!(5400)),
         (security, "basicAuth: {users: {group: '', kind: Secret, name: users}}".into(), security, "/basicAuth", json!({"secretRef": {"name": "users"}})),
         (security, "apiKeyAuth: {credentialRefs: [{name: keys}], extractFrom: [{params: [key]}]}".into(), security, "/apiKey/from", json!([{"type": "Query", "name": "key"}])),
+        (security, "basicAuth: {users: {name: users, namespace: other}}".into(), security, "/basicAuth/secretRef/namespace", json!("other")),
+        (security, format!("{}, oidc: {{{OIDC}, passThroughAuthHeader: true}}", JWT.replacen('{', "{optional: true, ", 1)), security, "/jwt/providers/0/issuer", json!("https://a.test")),
+        (client, "headers: {earlyRequestHeaders: {remove: [Remote-User]}}".into(), security, "/removeHeaders", json!(["Remote-User"])),
+        (client, "headers: {lateResponseHeaders: {addIfAbsent: [{name: A, value: b}]}}".into(), "TrafficPolicy", "/defaultResponseHeaders/0/value", json!("b")),
         (security, "csrf: {}".into(), security, "/csrf", json!({})),
         (backend, "compressor: [{type: Brotli, brotli: {}}, {type: Gzip}]".into(), "TrafficPolicy", "/compression/types", json!(["Brotli"])),
         (backend, "retry: {retryOn: {triggers: [gateway-error], httpStatusCodes: [500]}}".into(), "TrafficPolicy", "/retry", json!({"attempts": 2, "codes": [502, 503, 504]})),
@@ -103,13 +109,12 @@ fn a_lost_restriction_closes_its_targets() {
         ("SecurityPolicy", rule("jwt: {provider: other}"), "authorization.rules[0].principal.jwt.provider"),
         ("SecurityPolicy", "authorization: {rules: [{action: Allow, principal: {clientCIDRs: ['${OFFICE}']}}]}".into(), "authorization"),
         ("SecurityPolicy", "laterFeature: {}".into(), "laterFeature"),
-        ("SecurityPolicy", "basicAuth: {users: {name: users, namespace: other}}".into(), "basicAuth.users.namespace"),
         ("SecurityPolicy", "extAuth: {grpc: {backendRefs: [{kind: Backend, name: a, port: 80}]}}".into(), "extAuth.grpc.backendRefs[0].kind"),
         ("SecurityPolicy", JWT.replace("name: a,", "recomputeRoute: true,"), "jwt.providers[0].recomputeRoute"),
         ("BackendTrafficPolicy", "rateLimit: {local: {rules: [{clientSelectors: [{path: {value: /a}}], limit: {requests: 1, unit: Second}}]}}".into(), "rateLimit.local.rules[0].clientSelectors"),
         ("SecurityPolicy", format!("{JWT}, oidc: {{{OIDC}}}"), "jwt"),
         ("ClientTrafficPolicy", "tls: {clientValidation: {caCertificateRefs: [{name: ca}]}}".into(), "tls.clientValidation"),
-        ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {remove: [X-Role]}}".into(), "headers.earlyRequestHeaders"),
+        ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {set: [{name: X-Role, value: guest}]}}".into(), "headers.earlyRequestHeaders"),
         ("EnvoyExtensionPolicy", "lua: [{inline: x}]".into(), "lua"),
     ] {
         let conversion = convert(&[(kind, GATEWAY, &fields)]);
@@ -266,4 +271,15 @@ fn only_the_rate_limits_of_a_merged_policy_add_up() {
         others["strategy"].is_null() && others["requestBody"].is_object(),
         "{others}"
     );
+}
+
+#[test]
+fn the_allowlist_of_a_tcp_route_moves_to_its_listener() {
+    let target = "targetRefs: [{group: gateway.networking.k8s.io, kind: TCPRoute, name: db}]";
+    let rules = "authorization: {rules: [{action: Allow, principal: {clientCIDRs: [10.0.0.0/8]}}]}";
+    let conversion = convert(&[("SecurityPolicy", target, rules)]);
+    let own = spec(&conversion, "SecurityPolicy", "p0");
+    assert_eq!(own["targetRefs"][0]["sectionName"], "db");
+    assert_eq!(own["clientIPs"]["allow"], json!(["10.0.0.0/8"]));
+    assert!(lost(&conversion).is_empty(), "{:?}", conversion.findings);
 }

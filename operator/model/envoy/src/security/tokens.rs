@@ -40,7 +40,18 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
         };
         let checks_login = providers().any(|provider| provider["issuer"] == login["issuer"])
             && items(&tokens["from"]).any(is_of_login);
+        // After a login, Envoy checks no claims, so a rule that permits some would now admit more.
+        let has_rules = spec
+            .fields
+            .iter()
+            .any(|field| !field.value["rules"].is_null());
+        let is_either_enough = are_alternatives && tokens["optional"] == true && !has_rules;
         let (verdict, message) = match (checks_login, denies_claims && !reads_id_token) {
+            // The requests with a session have no token, and those with a token skip the login.
+            (false, false) if is_either_enough => (
+                Changed,
+                "a request needs a valid token or a session; headers also get the claims of a session",
+            ),
             (false, _) => (
                 Refused,
                 "it checks another token than that of the login, but in one policy, each of the two is enough; move it to an Additive policy",
@@ -57,6 +68,10 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
         spec.remark("jwt", verdict, message);
         // Envoy needs the session too. With both fields, Shardway would accept a token alone.
         jwt = jwt.filter(|_| are_alternatives);
+        // In Envoy, the login still refuses a request without a token.
+        if let Some(tokens) = &mut jwt {
+            tokens["optional"] = Value::Null;
+        }
     }
     for (name, value) in [("jwt", jwt), ("oidc", login)] {
         if let Some(value) = value {
