@@ -132,7 +132,10 @@ impl<'a> Annotations<'a> {
             }
             Support::Missing => self.lose(name, note),
             Support::Unneeded => self.report(name, Verdict::Ignored, note),
-            Support::Changed => self.report(name, Verdict::Changed, note),
+            Support::Changed => {
+                let exact = catalogue::exact_note(name).filter(|_| self.options.is_exact());
+                self.report(name, Verdict::Changed, exact.unwrap_or(note));
+            }
             Support::Equal => self.report(name, Verdict::Equal, note),
         }
         self.own.insert(name, text);

@@ -49,15 +49,15 @@ const ROWS: &[Row] = {
     ("auth-request-redirect", Changed, Nothing, "the header `X-Auth-Request-Redirect` of the call. Without the annotation, shards do not set it"),
     ("auth-response-headers auth-method enable-global-auth satisfy", Equal, Paths, "settings of the SecurityPolicy; the method must be GET"),
     ("auth-signin auth-signin-redirect-param", Changed, Nothing, "only browsers are redirected, and with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
-    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. With `on`, the handshake fails instead of the request. With `optional`, an invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
+    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. With `on` and without an error page, the handshake fails instead of the request. With `optional`, an invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
     ("auth-tls-match-cn", Equal, Host, "an action that answers 403 for other subjects"),
-    ("auth-tls-error-page", Equal, Nothing, "an action that redirects clients without a valid certificate to this URL"),
+    ("auth-tls-error-page", Equal, Nothing, "an action that redirects clients without a valid certificate to this URL, unless certificates are optional"),
     ("auth-tls-pass-certificate-to-upstream", Equal, Nothing, "backends get `ssl-client-cert`, and also `Client-Cert` (RFC 9440)"),
     ("enable-cors", Changed, Paths, "only real preflight requests are answered: with 200, or with 403 for other origins. The origin `*` gets no credentials"),
     ("cors-allow-origin cors-allow-methods cors-allow-headers cors-allow-credentials cors-expose-headers cors-max-age", Equal, Paths, "`cors` of a SecurityPolicy, with the defaults of ingress-nginx"),
     ("limit-rps limit-rpm", Changed, Paths, "the limit counts on all shards together, separately for each route, and answers 429 instead of 503"),
     ("limit-connections", Changed, Paths, "`concurrency` of a TrafficPolicy. It counts for each shard and route, without WebSockets, and answers 429 instead of 503"),
-    ("custom-http-errors default-backend", Changed, Nothing, "`errorPages` of a TrafficPolicy. The Service always gets `GET /`, also in place of a backend without endpoints"),
+    ("custom-http-errors default-backend", Changed, Nothing, "`errorPages` of a TrafficPolicy. The Service gets `GET /`, also in place of a backend without endpoints. In place of a missing Service, it gets the request itself"),
     ("disable-proxy-intercept-errors", Equal, Nothing, "the pages of `custom-http-errors` replace only the errors of the shard"),
     ("limit-burst-multiplier limit-allowlist limit-whitelist", Equal, Paths, "settings of the rate limit"),
     ("proxy-body-size", Equal, Nothing, "`requestBody` of a TrafficPolicy"),
@@ -68,7 +68,7 @@ const ROWS: &[Row] = {
     ("ssl-passthrough", Changed, Host, "a TLSRoute, as if the controller had `--enable-ssl-passthrough`. Without that flag, set `ingress.ignorePassthrough`"),
     ("affinity", Changed, Nothing, "`sessionPersistence`, which `migrate` writes for the experimental CRDs of Gateway API v1.7; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
     ("session-cookie-name session-cookie-path session-cookie-max-age session-cookie-expires session-cookie-domain session-cookie-samesite session-cookie-secure", Equal, Nothing, "settings of the cookie"),
-    ("proxy-cookie-domain proxy-cookie-path proxy-redirect-from proxy-redirect-to", Equal, Nothing, "an action that edits Set-Cookie or Location; no expressions"),
+    ("proxy-cookie-domain proxy-cookie-path proxy-redirect-from proxy-redirect-to", Equal, Nothing, "an action that edits Set-Cookie, Location or Refresh; no expressions"),
     ("affinity-canary-behavior", Changed, Nothing, "with `legacy`, a request that a header or a cookie sends to the canary has no session"),
     ("canary canary-by-header canary-by-header-value canary-by-header-pattern canary-by-cookie canary-weight canary-weight-total", Equal, Nothing, "rules and weights in the route of the main Ingress, and `failover` of a BackendPolicy"),
     ("configuration-snippet", Equal, Paths, "filters for its known directives"),
@@ -92,6 +92,24 @@ const ROWS: &[Row] = {
     ("enable-modsecurity enable-owasp-core-rules modsecurity-snippet", Missing, Paths, "Shardway has no web application firewall"),
     ]
 };
+
+/// The notes that `ingress.exact` replaces.
+#[rustfmt::skip] // a table
+const EXACT_NOTES: [(&str, &str); 6] = [
+    ("limit-rps limit-rpm", "the limit counts on all shards together, and separately for each route"),
+    ("limit-connections", "`concurrency` of a TrafficPolicy. It counts for each shard and route, without WebSockets"),
+    ("auth-url", "`extAuth` of a SecurityPolicy; only the query can have variables. Clients get the authorizer's refusal"),
+    ("auth-signin auth-signin-redirect-param", "clients are redirected with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
+    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", "`tls.frontend` of the Gateway. An invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
+    ("affinity", "`sessionPersistence`, which `migrate` writes for the experimental CRDs of Gateway API v1.7; existing sessions choose their pod once more"),
+];
+
+/// The note of an annotation with `ingress.exact`, if it differs.
+pub(crate) fn exact_note(name: &str) -> Option<&'static str> {
+    let mut rows = EXACT_NOTES.iter();
+    let row = rows.find(|(names, _)| names.split(' ').any(|known| known == name));
+    row.map(|(_, note)| *note)
+}
 
 /// The support of an annotation, what it protects, and its note. `None` if ingress-nginx does not know the name.
 pub(crate) fn find(name: &str) -> Option<(Support, Scope, &'static str)> {

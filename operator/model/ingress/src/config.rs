@@ -137,8 +137,10 @@ impl Config {
         let allows_underscores =
             keys.setting("enable-underscores-in-headers", boolean) == Some(true);
         let mut http = keys.http_block(trusts_scheme);
-        let server = keys.snippet("server-snippet", Block::Server, &http.variables);
+        let mut server = keys.snippet("server-snippet", Block::Server, &http.variables);
+        let location_text = keys.unread.get("location-snippet").cloned();
         let mut location = keys.snippet("location-snippet", Block::Location, &server.variables);
+        server.variables.reserve(&location_text.unwrap_or_default());
         let hidden = keys.setting("hide-headers", |text| values::list(text, values::token));
         http.response.extend(
             hidden

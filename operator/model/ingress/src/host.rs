@@ -313,8 +313,8 @@ impl<'a> Host<'a> {
         let checks = self.client_validation.map(|validation| &validation.checks);
         checks
             .into_iter()
-            .chain([&config.server])
             .chain(self.snippet.map(|(_, snippet)| snippet))
+            .chain([&config.server])
     }
 
     fn claim_other_names(&mut self, taken: &mut BTreeSet<String>, findings: &mut Findings) {

@@ -101,20 +101,19 @@ pub(crate) fn whole_path(regex: &str) -> Parsed<String> {
     let whole = whole_value(regex)?;
     match for_encoded_paths(regex) {
         Some(encoded) => compared_whole(&encoded),
-        None if regex
-            .bytes()
-            .all(|byte| byte.is_ascii_graphic() && !b"\"<>`%".contains(&byte))
-            && ![r"\s", r"\\", r"\x", r"\{", r"\|"]
-                .iter()
-                .any(|escape| regex.contains(escape)) =>
-        {
-            Ok(whole)
-        }
+        None if !needs_escapes(regex) => Ok(whole),
         None => Err(invalid(
             regex,
             r"an expression without \Q, or without characters that URLs escape",
         )),
     }
+}
+
+/// Whether an expression can name a character that a path has only as an escape.
+pub(crate) fn needs_escapes(regex: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_graphic() && !b"\"<>`%".contains(&byte);
+    let escapes = [r"\s", r"\\", r"\x", r"\{", r"\|"];
+    !regex.bytes().all(is_plain) || escapes.iter().any(|escape| regex.contains(escape))
 }
 
 /// nginx searches a value for a match, and shards compare the whole value. The groups keep their numbers.

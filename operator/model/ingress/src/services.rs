@@ -34,13 +34,24 @@ impl<'a> Services<'a> {
         let services = documents
             .iter()
             .filter(|document| document.group.is_empty() && document.kind == "Service");
-        let all = BTreeMap::from_iter(
-            services.map(|service| (service.key(), items(&service.object["spec"]["ports"]))),
-        );
+        let all =
+            BTreeMap::from_iter(services.map(|service| (service.key(), &service.object["spec"])));
         Self(Box::new(move |namespace, name| {
-            let ports = all.get(&api::Kind::Service.object(namespace, name));
-            ports.copied().unwrap_or_default().to_vec()
+            let spec = all.get(&api::Kind::Service.object(namespace, name));
+            let spec = spec.copied().unwrap_or(&Value::Null);
+            Self::ports(
+                items(&spec["ports"]).to_vec(),
+                spec["type"] == "ExternalName",
+            )
         }))
+    }
+
+    /// An external name without ports has all of them. The item `null` stands for those.
+    pub(crate) fn ports(listed: Vec<Value>, is_external_name: bool) -> Vec<Value> {
+        match listed.is_empty() && is_external_name {
+            true => vec![Value::Null],
+            false => listed,
+        }
     }
 
     /// The first port of a Service.
@@ -48,6 +59,7 @@ impl<'a> Services<'a> {
         let ports = self.0(namespace, &object_name(name)?);
         let first = ports
             .first()
+            .filter(|port| !port.is_null())
             .ok_or_else(|| format!("there is no Service {name} with a port; add it"))?;
         self.resolve(
             namespace,
@@ -65,7 +77,11 @@ impl<'a> Services<'a> {
         let wanted_name = wanted["name"].as_str().filter(|name| !name.is_empty());
         let known = ports.iter().find(|port| match wanted_name {
             Some(name) => port["name"] == name,
-            None => port["port"] == wanted["number"] && port["protocol"] != "UDP",
+            None => {
+                wanted["number"].is_number()
+                    && port["port"] == wanted["number"]
+                    && port["protocol"] != "UDP"
+            }
         });
         // ingress-nginx also accepts the number of a targetPort (`serviceEndpoints` in `controller.go`).
         let has_target = |port: &&Value| {
@@ -91,7 +107,7 @@ impl<'a> Services<'a> {
         Ok(Backend {
             service: object_name(name)?,
             port,
-            is_known: known.is_some(),
+            is_known: known.is_some() || ports == [Value::Null],
             port_name: text("name"),
             app_protocol: text("appProtocol"),
         })

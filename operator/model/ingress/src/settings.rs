@@ -7,6 +7,7 @@ mod edits;
 mod security;
 mod traffic;
 
+use api::template::Variable;
 use api_snapshot::Level;
 use serde_json::Value;
 
@@ -160,6 +161,15 @@ impl PathSettings {
             variables,
         );
         let mut snippet = snippet.unwrap_or_else(|| Snippet::new(variables));
+        let is_rewritten = !snippet.rewrites.is_empty() || annotations.has("rewrite-target");
+        if is_rewritten
+            && [Variable::Path, Variable::Query, Variable::Search]
+                .iter()
+                .any(|one| snippet.has_header_with(one))
+        {
+            let message = "in headers, $uri and $args have their values from before the rewrite";
+            annotations.report("configuration-snippet", Verdict::Changed, message);
+        }
         let protocol = backend_protocol(annotations);
         redirect(annotations, "temporal-redirect", 302, &mut snippet);
         redirect(annotations, "permanent-redirect", 301, &mut snippet);
@@ -295,6 +305,8 @@ fn redirect(
     snippet: &mut Snippet,
 ) {
     let status = annotations.value(&format!("{name}-code"), values::redirect_status);
+    // ingress-nginx accepts 308 only for a permanent redirect.
+    let status = status.filter(|status| *status != 308 || default_status == 301);
     let status = status.unwrap_or(default_status);
     let is_absolute = annotations.options.is_exact() && !annotations.is_true("relative-redirects");
     let parse = |target: &str| match Reply::redirect(status, target) {

@@ -8,6 +8,8 @@ mod text;
 mod upstream;
 mod variables;
 
+use api::template::Variable;
+
 pub(crate) use self::condition::Split;
 pub(crate) use self::flow::{Answer, Branch, Content, NewTarget};
 pub(crate) use self::headers::{HeaderLine, Replacement, Source};
@@ -60,6 +62,8 @@ pub(crate) struct Snippet {
     pub(crate) locations: Vec<(Pattern, Snippet)>,
     /// In one of the `locations`, the backend for the requests that get no answer.
     pub(crate) upstream: Option<Upstream>,
+    /// Whether it is one of the `locations`, with `^~`.
+    pub(crate) precedes_expressions: bool,
     /// With their values at the end of the snippet.
     pub(crate) variables: Variables,
     /// The requests for which no `break` has ended the snippet.
@@ -204,7 +208,31 @@ impl Snippet {
             let result = snippet.declare(directive, within, branch);
             snippet.note(directive, result);
         }
+        let inputs = snippet
+            .request
+            .iter()
+            .filter(|line| line.source == Source::Input);
+        let mut edited = inputs.map(|line| &line.name);
+        if let Some(name) =
+            edited.find(|name| snippet.has_header_with(&Variable::Header((*name).clone())))
+        {
+            let loss = format!(
+                "a header would get the client's own {name}, and not the edited one; write the value itself"
+            );
+            snippet.losses.push(loss);
+        }
         snippet
+    }
+
+    /// Whether a variable is in a header that nginx computes after the input headers and the rewrites.
+    pub(crate) fn has_header_with(&self, variable: &Variable) -> bool {
+        let of_branches = self.branches.iter().flat_map(|branch| &branch.response);
+        let lines = self.request.iter().chain(&self.response).chain(of_branches);
+        let values = lines
+            .filter(|line| line.source != Source::Input)
+            .flat_map(|line| &line.value.0);
+        let mut pieces = values.flat_map(|(_, text)| &text.0);
+        pieces.any(|piece| matches!(piece, Piece::Request(own) if own == variable))
     }
 
     fn note(&mut self, directive: &Directive, result: Parsed<()>) {
@@ -406,6 +434,7 @@ impl Snippet {
     }
 
     fn add_location(&mut self, pattern: &[&str], body: &[Directive]) -> Parsed<()> {
+        let precedes_expressions = pattern.first() == Some(&"^~");
         let pattern = match pattern {
             ["=", path] => Pattern::exact(path),
             ["~", regex] => Pattern::regex(regex, false),
@@ -428,7 +457,7 @@ impl Snippet {
             let reply = block.reply.or(not_found);
             block.reply = Some(reply.ok_or("it needs `deny all`, `return` or `proxy_pass`")?);
         }
-        block.upstream = upstream;
+        (block.upstream, block.precedes_expressions) = (upstream, precedes_expressions);
         // Each block would keep a copy.
         block.variables = Variables::default();
         self.locations.push((pattern, block));

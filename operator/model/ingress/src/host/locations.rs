@@ -97,6 +97,17 @@ impl<'a> Location<'a> {
         }
     }
 
+    /// Whether its path redirects HTTP to HTTPS.
+    pub(crate) fn requires_https(&self, host: &Host<'_>, config: &Config) -> bool {
+        let settings = &self.source.paths;
+        let is_exempt = |path: &Path| {
+            let mut starts = config.without_redirect.iter();
+            starts.any(|start| path.text.starts_with(start))
+        };
+        (settings.force_ssl_redirect || settings.ssl_redirect && host.wants_tls)
+            && self.path.is_some_and(|path| !is_exempt(path))
+    }
+
     pub(crate) fn is_challenge(&self) -> bool {
         self.path
             .is_some_and(|path| path.text.starts_with(crate::config::ACME))
@@ -155,7 +166,8 @@ pub(super) fn of_host<'a>(
     locations.extend(implicit_root(host, config, &locations));
     attach_canaries(host.name, host.options, &mut locations, canaries, findings);
     locations.extend(slash_redirects(&locations));
-    locations.sort_by_cached_key(|location| Reverse(sort_key(location)));
+    let first = before_expressions(&locations);
+    locations.sort_by_cached_key(|one| Reverse((first.contains(&one.pattern), sort_key(one))));
     locations
 }
 
@@ -486,6 +498,26 @@ fn slash_redirects<'a>(locations: &[Location<'a>]) -> Vec<Location<'a>> {
         }
     }
     redirects.into_values().collect()
+}
+
+/// The locations with `^~` that can come first. Below a longer prefix, nginx tries the expressions again, which no order can express:
+/// the location then comes first only if it refuses requests that an expression would forward.
+fn before_expressions(locations: &[Location<'_>]) -> Vec<Pattern> {
+    let is_expression = |one: &&Location<'_>| matches!(one.pattern, Pattern::Expression { .. });
+    let mut expressions = locations.iter().filter(is_expression);
+    let can_forward = expressions.any(|one| matches!(one.target, Target::Upstream(_)));
+    let marked = locations
+        .iter()
+        .filter(|one| one.block.is_some_and(|block| block.precedes_expressions));
+    let first = marked.filter(|own| {
+        let start = own.pattern.literal();
+        let mut others = locations
+            .iter()
+            .filter(|one| !is_expression(one) && one.pattern != own.pattern);
+        !others.any(|one| one.pattern.literal().starts_with(start))
+            || can_forward && matches!(own.target, Target::Reply(_))
+    });
+    first.map(|one| one.pattern.clone()).collect()
 }
 
 /// Groups of locations, from the lowest precedence to the highest.

@@ -183,6 +183,14 @@ impl<'a> Actions<'a> {
             json!({"statusCode": status, "location": location});
     }
 
+    /// Redirects the requests with this scheme to HTTPS. `host` is a template.
+    pub(super) fn redirect_by_scheme(&mut self, scheme: &str, host: &str, status: u32) {
+        let test = Test::new(Piece::Request(Variable::Scheme).into(), scheme.into(), 0);
+        let location = format!("https://{host}{}", Variable::Target);
+        self.open(&Guard(vec![(test, true)]), true, None)["redirect"] =
+            json!({"statusCode": status, "location": location});
+    }
+
     /// The spec of the RouteFilter. `None` without actions.
     pub(super) fn finish(self) -> Option<Value> {
         let place = self.place;

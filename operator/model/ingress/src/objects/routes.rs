@@ -47,44 +47,38 @@ impl<'a> Routes<'a> {
         output: &mut Output<'_>,
     ) -> Parsed<()> {
         let mut writer = self.rules();
-        let mut groups = BTreeMap::<_, (Vec<_>, Vec<_>)>::new();
-        for (location, path_match) in locations {
-            let (rules, members) = groups.entry(self.treatment(location)).or_default();
-            rules.push(writer.of_location(location, path_match, output)?);
-            members.push((*location, *path_match));
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for member in locations {
+            groups
+                .entry(self.treatment(member.0))
+                .or_default()
+                .push(*member);
         }
-        for (treatment, (rules, members)) in groups {
-            let Treatment::Forward {
-                kind,
-                skips_authentication,
-                permits_http,
-            } = treatment
-            else {
-                if treatment == Treatment::Reply {
-                    self.add_routes(Kind::HttpRoute, "-direct", None, rules, output);
-                } else {
-                    self.add_upstreams(rules, output);
-                }
-                continue;
+        for (treatment, members) in groups {
+            let (kind, suffix, requires_https) = match treatment {
+                Treatment::Forward {
+                    kind, permits_http, ..
+                } => (kind, "", !permits_http),
+                Treatment::Upstream => (Kind::HttpRoute, "-snippet", false),
+                Treatment::Reply => (Kind::HttpRoute, "-direct", false),
             };
             let mut names = Vec::new();
-            if permits_http {
-                names = self.add_routes(kind, "", None, rules, output);
-            } else {
-                if self.host.certificate.is_some() && !self.host.is_passthrough {
-                    names = self.add_routes(kind, "", Some(443), rules.clone(), output);
+            for &port in self.ports(requires_https) {
+                writer.is_for_clear_text = port == Some(80);
+                let rules = members
+                    .iter()
+                    .map(|(location, path)| writer.of_location(location, path, output));
+                let mut rules = rules.collect::<Parsed<_>>()?;
+                let mut suffix = suffix.to_owned();
+                if port == Some(80) {
+                    suffix += "-offloaded";
+                    if requires_https {
+                        rules = only_if_offloaded(rules);
+                    }
                 }
-                // Any client can send the header, which must not replace its certificate.
-                if self.host.can_be_offloaded(self.config) && self.host.client_validation.is_none()
-                {
-                    names.extend(self.add_routes(
-                        kind,
-                        "-offloaded",
-                        Some(80),
-                        only_if_offloaded(rules),
-                        output,
-                    ));
-                }
+                names.extend(self.add_routes(kind, &suffix, port, rules, output));
+            }
+            if requires_https {
                 let filters =
                     writer.snippet_filters(Purpose::HttpsRedirect(members[0].0), output)?;
                 self.add_https_redirect(
@@ -94,7 +88,20 @@ impl<'a> Routes<'a> {
                 );
             }
             for name in names {
-                self.add_policies((kind, &name), skips_authentication, output);
+                match treatment {
+                    Treatment::Forward {
+                        skips_authentication,
+                        ..
+                    } => {
+                        self.add_policies((kind, &name), skips_authentication, output);
+                    }
+                    Treatment::Upstream => {
+                        let security = json!({"clientIPs": {"deny": self.config.blocked}});
+                        let key = &self.source.ingress.key;
+                        output.add_policy(key, Kind::SecurityPolicy, (kind, &name), security);
+                    }
+                    Treatment::Reply => {}
+                }
             }
         }
         Ok(())
@@ -146,13 +153,24 @@ impl<'a> Routes<'a> {
         Ok(())
     }
 
-    fn add_upstreams(self, rules: Vec<Vec<Value>>, output: &mut Output<'_>) {
-        // Without a certificate of the client, port 80 must not reach a backend.
-        let port = self.host.client_validation.map(|_| 443);
-        for name in self.add_routes(Kind::HttpRoute, "-snippet", port, rules, output) {
-            let (key, route) = (&self.source.ingress.key, (Kind::HttpRoute, name.as_str()));
-            let security = json!({"clientIPs": {"deny": self.config.blocked}});
-            output.add_policy(key, Kind::SecurityPolicy, route, security);
+    /// The ports that need a route each; `None` for all.
+    fn ports(self, requires_https: bool) -> &'static [Option<u16>] {
+        let host = self.host;
+        let has_https = host.certificate.is_some() && !host.is_passthrough;
+        let is_offloaded = host.can_be_offloaded(self.config);
+        if !requires_https {
+            // Behind a load balancer that ends TLS, browsers would obey the HSTS of port 80, which ingress-nginx does not send.
+            return match has_https && is_offloaded && self.config.hsts.is_some() {
+                true => &[Some(443), Some(80)],
+                false => &[None],
+            };
+        }
+        // Any client can send the header, which must not replace its certificate.
+        match (has_https, is_offloaded && host.client_validation.is_none()) {
+            (true, true) => &[Some(443), Some(80)],
+            (true, false) => &[Some(443)],
+            (false, true) => &[Some(80)],
+            (false, false) => &[],
         }
     }
 
@@ -163,9 +181,6 @@ impl<'a> Routes<'a> {
         let Some(path) = location.path.filter(|_| location.forward().is_some()) else {
             return Treatment::Reply;
         };
-        let settings = &self.source.paths;
-        let redirects =
-            settings.force_ssl_redirect || (settings.ssl_redirect && self.host.wants_tls);
         Treatment::Forward {
             kind: if location.has_grpc_route {
                 Kind::GrpcRoute
@@ -173,12 +188,7 @@ impl<'a> Routes<'a> {
                 Kind::HttpRoute
             },
             skips_authentication: self.config.skips_authentication(&path.text),
-            permits_http: !redirects
-                || self
-                    .config
-                    .without_redirect
-                    .iter()
-                    .any(|start| path.text.starts_with(start)),
+            permits_http: !location.requires_https(self.host, self.config),
         }
     }
 

@@ -33,6 +33,8 @@ pub(super) struct Rules<'a> {
     name: String,
     /// The names of the RouteFilters so far, by their specs.
     route_filters: BTreeMap<String, String>,
+    /// Whether the next rules are only for port 80.
+    pub(super) is_for_clear_text: bool,
 }
 
 /// What a rule does with the requests that no snippet answers.
@@ -66,6 +68,7 @@ impl<'a> Rules<'a> {
             source,
             name,
             route_filters: BTreeMap::new(),
+            is_for_clear_text: false,
         }
     }
 
@@ -233,6 +236,20 @@ impl<'a> Rules<'a> {
         let mut actions = Actions::new(&place);
         let mut response =
             blocks.add_responses(&mut actions, !matches!(purpose, Purpose::Forward(_)))?;
+        if config.trusts_scheme && host.can_have_actions() {
+            match purpose {
+                // A load balancer can also use TLS for a request that it has got in clear text.
+                Purpose::Forward(location)
+                    if !self.is_for_clear_text && location.requires_https(host, config) =>
+                {
+                    actions.redirect_by_scheme("http", "${host}", config.redirect_status);
+                }
+                Purpose::HostRedirect => {
+                    actions.redirect_by_scheme("https", host.name, config.redirect_status);
+                }
+                _ => {}
+            }
+        }
         let request = match purpose {
             Purpose::Forward(location) => blocks
                 .add_requests(&mut actions, &self.built_in_headers(location))
@@ -254,7 +271,8 @@ impl<'a> Rules<'a> {
             }
         }
         let can_have_tls = matches!(purpose, Purpose::Forward(_) | Purpose::Reply(_))
-            && host.certificate.is_some();
+            && host.certificate.is_some()
+            && !self.is_for_clear_text;
         if let Some(value) = config
             .hsts
             .as_ref()

@@ -69,12 +69,13 @@ impl Context<'_> {
         let services = Services(Box::new(|namespace, name| {
             let key = ServiceKey::new(namespace, name);
             inputs.borrow_mut().insert(Input::Object(key.object()));
-            let ports = self
-                .index
-                .service(&key)
-                .into_iter()
-                .flat_map(|service| &service.ports);
-            ports.map(|port| json!({"name": port.name, "port": port.port, "targetPort": port.target_port, "protocol": port.protocol, "appProtocol": port.app_protocol})).collect()
+            let service = self.index.service(&key);
+            let ports = service.into_iter().flat_map(|service| &service.ports);
+            let ports = ports.map(|port| json!({"name": port.name, "port": port.port, "targetPort": port.target_port, "protocol": port.protocol, "appProtocol": port.app_protocol}));
+            Services::ports(
+                ports.collect(),
+                service.is_some_and(|service| service.external_name.is_some()),
+            )
         }));
         let stores = Stored {
             index: self.index,

@@ -48,7 +48,8 @@ impl Canary {
         }
         if let Some(name) = annotations.value("canary-by-cookie", token) {
             let name = name.replace('.', r"\.");
-            let cookie = |value| expression("Cookie", &format!("(.*; *)?{name}={value}(;.*)?"));
+            let cookie =
+                |value| expression("Cookie", &format!("(.*; *)?(?i:{name})={value}(;.*)?"));
             conditions.extend(choices.map(|(value, is_canary)| (cookie(value), is_canary)));
         }
         let total = annotations

@@ -7,7 +7,7 @@ use api::template::Variable;
 
 use super::text::{Cases, Guard, Piece, Requests, Test, Text};
 use super::variables::Variables;
-use crate::pattern::{whole_path, whole_value};
+use crate::pattern::{needs_escapes, whole_path, whole_value};
 use crate::values::{self, Parsed};
 
 /// Divides all requests by a condition.
@@ -81,7 +81,13 @@ impl Split {
     /// A key of a `map`.
     pub(super) fn by_key(value: &Cases, key: &str) -> Parsed<Self> {
         let (regex, ignores_case) = regex_of_key(key);
-        Self::by_regex(value, &regex, ignores_case)
+        let split = Self::by_regex(value, &regex, ignores_case)?;
+        let of_empty = Self::by_regex(&Cases::always(Text::default()), &regex, ignores_case)?;
+        // nginx tries no expression on an empty value.
+        match key.starts_with('~') && !of_empty.yes.0.is_empty() {
+            true => split.within(&Self::by_text(value, "")?.negated()),
+            false => Ok(split),
+        }
     }
 
     /// The keys of `block-user-agents` or `block-referers`, with commas between them.
@@ -133,6 +139,13 @@ impl Split {
                 Some(known) => known,
                 free => free.insert(pattern_for(is_path)?),
             };
+            // One pattern cannot have escapes for the path, and none for the other parts.
+            if !is_path
+                && text.0.contains(&Piece::Request(Variable::Path))
+                && needs_escapes(pattern)
+            {
+                return Err("a text with $uri and other parts cannot be compared with spaces or other characters that URLs escape".into());
+            }
             if let Some(constant) = text.constant() {
                 let expression = Expression::shared(pattern).map_err(|error| error.to_string())?;
                 let mut steps_left = usize::MAX;

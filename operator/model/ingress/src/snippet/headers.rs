@@ -193,14 +193,14 @@ pub(super) fn lines(
 pub(super) fn replacement(
     words: &[&str],
     variables: &Variables,
-) -> Option<Parsed<Option<Replacement>>> {
+) -> Option<Parsed<Vec<Replacement>>> {
     let escape = regex_syntax::escape;
     let (name, pattern, before, value, after) = match words {
         ["proxy_redirect", "off" | "default"]
         | [
             "proxy_cookie_domain" | "proxy_cookie_path" | "proxy_cookie_flags",
             "off",
-        ] => return Some(Ok(None)),
+        ] => return Some(Ok(Vec::new())),
         [
             "proxy_redirect" | "proxy_cookie_domain" | "proxy_cookie_path",
             from,
@@ -239,12 +239,19 @@ pub(super) fn replacement(
         _ => return None,
     };
     Some(variables.expand_to_one(&value).map(|value| {
-        Some(Replacement {
+        let refresh = (name == "location").then(|| Replacement {
+            name: "refresh",
+            pattern: format!("(.*?(?i:url)=){pattern}"),
+            value: value.clone(),
+            around: ["${1}", "${2}"],
+        });
+        let own = Replacement {
             name,
             pattern,
             value,
             around: [before, after],
-        })
+        };
+        [own].into_iter().chain(refresh).collect()
     }))
 }
 

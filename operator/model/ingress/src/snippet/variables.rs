@@ -1,6 +1,6 @@
 //! The variables of nginx, and those that `set`, `map` and `auth_request_set` define.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::template::Variable;
 
@@ -10,16 +10,20 @@ use super::text::{Cases, LocationPart, Piece, Text};
 use crate::values::{self, Parsed};
 
 /// Names of headers, and starts of names, that shards replace before a rule sees them.
-const SET_BY_SHARDS: &str = "connection forwarded proxy ssl-client- transfer-encoding x-forwarded- x-original-forwarded- x-real-ip x-scheme";
+const SET_BY_SHARDS: &str = "client-cert connection forwarded keep-alive proxy proxy-authorization proxy-connection ssl-client- te \
+    transfer-encoding x-forwarded- x-original-forwarded- x-real-ip x-scheme";
 /// nginx or the Lua of ingress-nginx reads them, so `set` would change more than a text.
 const CONTROLS: &str = "proxy_alternative_upstream_name pass_server_port limit_rate auth_path \
-    auth_response_headers connection_upgrade cors target cache_key balancer_ewma_score remote_user";
+    auth_response_headers connection_upgrade cors target cache_key balancer_ewma_score remote_user \
+    ssl_redirect force_ssl_redirect force_no_ssl_redirect preserve_trailing_slash use_port_in_redirects";
 const DEFINED_MAX: usize = 128;
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Variables {
     /// By their names in lower case.
     defined: BTreeMap<String, Cases>,
+    /// The `location-snippet` is converted once for all Ingresses, so these must not change its variables.
+    reserved: BTreeSet<String>,
 }
 
 impl Variables {
@@ -30,7 +34,19 @@ impl Variables {
             defined: BTreeMap::from_iter(
                 trusts_scheme.then(|| ("http_x_forwarded_proto".into(), scheme)),
             ),
+            reserved: BTreeSet::new(),
         }
+    }
+
+    /// Forbids a later `set` of each variable in the `location-snippet`.
+    pub(crate) fn reserve(&mut self, location_snippet: &str) {
+        let names = location_snippet.split('$').skip(1).filter_map(|rest| {
+            let mut words = rest
+                .trim_start_matches('{')
+                .split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+            words.next().map(str::to_ascii_lowercase)
+        });
+        self.reserved.extend(names);
     }
 
     /// `matched` has the groups for `$1` to `$9`.
@@ -141,6 +157,11 @@ impl Variables {
         {
             return Err(format!(
                 "${name} belongs to nginx or ingress-nginx, and cannot be set"
+            ));
+        }
+        if self.reserved.contains(&name) {
+            return Err(format!(
+                "the location-snippet of the ConfigMap uses ${name}; choose another name"
             ));
         }
         match self.defined.len() < DEFINED_MAX {

@@ -119,7 +119,10 @@ export const access = [
     [{ ...known, path: '/a' }, 200], ...[{ tls: true }, stranger].flatMap((request) => everyPath(request, { status: 302, location: errorPage })),
     ['/a', toHttps('error-page', '/a')],
   ]),
-  withCertificates('optional-page', 'optional', { page: errorPage }, [[{ tls: true, path: '/a' }, 200], [{ ...stranger, path: '/a' }, 302]]),
+  withCertificates('optional-page', 'optional', { page: errorPage }, [
+    [{ tls: true, path: '/a' }, 200],
+    [{ ...stranger, path: '/a' }, 302, { status: 200, location: null, backend: 'app', because: 'an invalid certificate counts as none' }],
+  ]),
 
   allowList('allowlist-source-range'), allowList('whitelist-source-range'),
   { name: 'denylist', annotations: { 'denylist-source-range': range }, nginx: `deny ${range};`, paths: withEmpty, others: open, rows: [

@@ -42,7 +42,8 @@ export const canaries = [
   site('cookie', { 'canary-by-cookie': 'beta' }, [
     // nginx ignores the case of a cookie's name, and takes the first cookie with it.
     ...['beta=always', 'a=b; beta=always; c=d', 'a=b;beta=always', 'BETA=always'].map((value) => [{ cookie: value }, canary]),
-    ...['beta=never', 'beta=Always', 'xbeta=always', 'beta=always2', 'a=beta=always', 'beta=never; beta=always'].map((value) => [{ cookie: value }, main]),
+    ...['beta=never', 'beta=Always', 'xbeta=always', 'beta=always2', 'a=beta=always'].map((value) => [{ cookie: value }, main]),
+    [{ cookie: 'beta=never; beta=always' }, main, { backend: 'canary', because: 'of two cookies with the name, `always` wins' }],
   ]),
   site('order', { ...byHeader, 'canary-by-cookie': 'beta', 'canary-weight': 100 }, [
     [{ 'x-beta': 'never', cookie: 'beta=always' }, main], [{ ...always, cookie: 'beta=never' }, canary],

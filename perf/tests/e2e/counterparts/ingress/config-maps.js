@@ -72,7 +72,9 @@ export const configMaps = [
     { name: 'headers-denied', ...onlyInside, fields: ['x-frame-options'], rows: [[outside, 403]] },
     { name: 'headers-redirect', annotations: { 'permanent-redirect': 'https://other.test/' }, nginx: 'return 301 https://other.test/;',
       fields: ['x-frame-options'], rows: [['/', 301]] },
-    { name: 'headers-no-path', paths: ['Prefix /a app'], fields: ['x-frame-options'], rows: [['/b', 404]] },
+    { name: 'headers-no-path', paths: ['Prefix /a app'], fields: ['x-frame-options'], rows: [
+      ['/b', 404, { 'x-frame-options': null, because: 'a request that no path matches gets no further headers' }],
+    ] },
     { name: 'headers-https', tls: true, rows: [['/a', { ...toHttps('headers-https', '/a'), 'x-frame-options': 'DENY' }]] },
     { name: 'gzip', fields: ['content-encoding', 'vary'], rows: [
       [page(500), gzip], [page(499), plain], [page(500, 'text/plain', 200, 'br'), plain], [page(500, 'text/plain', 404), gzip],
@@ -221,7 +223,8 @@ export const configMaps = [
     ] },
     ...[['scheme', '$scheme = http'], ['port', '$server_port = 80'], ['proto', '$http_x_forwarded_proto != https']].map(([name, test]) => ({
       name: `forwarded-${name}`, annotations: { 'configuration-snippet': `if (${test}) { return 403; }` }, nginx: `if (${test}) { return 403; }`, rows: [
-        [proxy, 403], [{ ...proxy, 'x-forwarded-proto': 'https', 'x-forwarded-port': 443 }, name === 'proto' ? 200 : 403],
+        [proxy, 403], [{ ...proxy, 'x-forwarded-proto': 'https', 'x-forwarded-port': 443 }, name === 'proto' ? 200 : 403,
+          name === 'proto' ? {} : { status: 200, backend: 'app', because: 'a trusted proxy also tells $scheme and $server_port' }],
       ] })),
     { name: 'forwarded-allowlist', ...onlyInside, rows: [
       [{ ...proxy, 'x-forwarded-for': inside.from }, 200], [{ ...proxy, 'x-forwarded-for': `${inside.from}, ${outside.from}` }, 403],

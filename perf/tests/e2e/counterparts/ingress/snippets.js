@@ -43,12 +43,15 @@ const admin = ['/admin', '/%61dmin', '/a/../admin', '/./admin', '/a/%2e%2e/admin
 const hiddenAdmin = ['//admin', '/%2Fadmin', '/a%2F..%2Fadmin'];
 const unclear = (...requests) => requests.map((request) => [request, 403, ambiguous]);
 const lost = (because) => ({ status: 500, because: `the snippet is refused: ${because}` });
+const served = (because) => ({ status: 200, backend: 'app', because });
+const notForwarded = served('a condition sees the headers that the backend gets, so without those for one hop, and with the new request ID');
 
 // biome-ignore format: a table
 const conditions = [
   refusing('if-equal', '$http_x_a = "a.b"', [
     ...header('x-a', 403, 'a.b', ' a.b '), ...header('x-a', 200, 'A.B', 'axb', 'a.bc', ''), ...errors(), ['/empty', 503],
-    ...all(403, ...[escaped, '/api/a', '/empty'].map((path) => ({ path, 'x-a': 'a.b' }))), [{ 'x-a': 'a.b', connection: 'close, x-a' }, 403],
+    ...all(403, ...[escaped, '/api/a', '/empty'].map((path) => ({ path, 'x-a': 'a.b' }))),
+    [{ 'x-a': 'a.b', connection: 'close, x-a' }, 403, notForwarded],
   ], { paths: withEmpty }),
   refusing('if-unequal', '$http_x_a != key', [
     [{ 'x-a': 'key' }, 200], ['/', 403], ...header('x-a', 403, 'KEY', 'keys', '', 'key, key', ['other', 'key']), [{ x_a: 'key' }, 403],
@@ -105,9 +108,10 @@ const conditions = [
   refusing('if-port', '$server_port = 80', [[{ tls: true }, 200], ...all(403, { 'x-forwarded-port': 443 }, { host: 'if-port.demo.test:443' })], { tls: true }),
   refusing('if-type', '$content_type ~ xml', [[{ bytes: 1, 'content-type': 'text/xml' }, 403], [{ bytes: 1, 'content-type': 'text/plain' }, 200]]),
   // A proxy removes or replaces these headers.
-  ...[['upgrade', 'h2c'], ['te', 'gzip'], ['keep-alive', '1'], ['proxy-authorization', 'a'], ['x-request-id', 'a'], ['expect', '100-continue'],
-    ['proxy-connection', 'a'], ['client-cert', 'a'], ['x-original-uri', 'a'], ['content-length', '0']].map(
-    ([name, value]) => refusing(`if-${name}`, `$http_${name.replaceAll('-', '_')} = ${value}`, [[{ [name]: value }, 403], ['/', 200]])),
+  ...[['upgrade', 'h2c', notForwarded], ['x-request-id', 'a', notForwarded], ['expect', '100-continue'], ['x-original-uri', 'a'], ['content-length', '0']].map(
+    ([name, value, difference]) => refusing(`if-${name}`, `$http_${name.replaceAll('-', '_')} = ${value}`, [[{ [name]: value }, 403, difference], ['/', 200]])),
+  ...['te', 'keep-alive', 'proxy-authorization', 'proxy-connection', 'client-cert'].map(
+    (name) => refusing(`if-${name}`, `$http_${name.replaceAll('-', '_')} = a`, [[{ [name]: 'a' }, 403, lost('shards remove the header')]])),
   refusing('if-no-certificate', '$ssl_client_verify != SUCCESS', all(403, { tls: true }, { tls: true, 'ssl-client-verify': 'SUCCESS' }), { tls: true }),
 ];
 
@@ -120,8 +124,8 @@ const order = [
   inLocation('set-later', 'add_header X-A $a; set $a 1; if ($a = 2) { return 403; } set $a 2; if ($http_x_b) { set $A 3; }', [
     ['/', { 'x-a': '2' }], [{ 'x-b': 1 }, { 'x-a': '3' }],
   ]),
-  inLocation('set-joined', 'set $line "$request_method $uri"; if ($line ~ "^DELETE /(a@b|c/d|e f|\\xc3)") { return 403; }', [
-    ...all(403, ...['/a@b', '/%63/d', '/e%20f', '/%C3%A4'].map((path) => ({ path, method: 'DELETE' }))), ['/a@b', 200],
+  inLocation('set-joined', 'set $line "$request_method:$uri"; if ($line ~ "^DELETE:/(a@b|c/d)") { return 403; }', [
+    ...all(403, ...['/a@b', '/%63/d'].map((path) => ({ path, method: 'DELETE' }))), ['/a@b', 200],
     ...unclear(...['/a%40b', '/c%2Fd', '/c//d'].map((path) => ({ path, method: 'DELETE' }))),
   ]),
   inLocation('set-group', 'if ($uri ~ ^/users/([^/]+)) { set $user $1; } if ($user ~ "^a[@ ]b$") { return 403; }', [
@@ -145,7 +149,8 @@ const order = [
     [{ ...inside, path: '/?a=1' }, 200], [{ ...outside, path: '/?a=1', ...password() }, 200], [{ ...outside, path: '/?a=1' }, 401],
   ], { ...eitherOne, fields: ['x-a'] }),
   refusing('with-any', '$arg_a', [[{ ...inside, path: '/?a=1' }, 403], [{ ...password(), path: '/?a=1' }, 403], [inside, 200]], eitherOne),
-  inLocation('set-control', 'set $force_ssl_redirect "true";', [['/a', toHttps('set-control', '/a')]]),
+  inLocation('set-escaped', 'set $line "$request_method $uri"; if ($line ~ "^GET /e f") { return 403; }', [['/e%20f', 403, lost('the path has escapes')]]),
+  inLocation('set-control', 'set $force_ssl_redirect "true";', [['/a', toHttps('set-control', '/a'), { ...lost('the Lua reads the variable'), location: null }]]),
   refusing('with-https', '$arg_a', [['/a?a=1', 403], ['/a', toHttps('with-https', '/a')], [{ tls: true, path: '/?a=1' }, 403]], { tls: true }),
   refusing('with-target', '$uri ~ ^/app/admin', [['/app/admin', 403], ['/app/a', gets('/a')], ['/app/app/admin', gets('/app/admin')]],
     { annotations: { 'rewrite-target': '/$1' }, after: (path) => `rewrite "(?i)${path}" /$1 break;`, paths: ['ImplementationSpecific /app/(.*) app'] }),
@@ -197,7 +202,8 @@ const answers = [
   ], { paths: withEmpty })),
   inLocation('rewrite-in-if', 'if ($cookie_v = 2) { rewrite ^/(.*) /v2/$1 break; }', [[{ cookie: 'v=2', path: '/a?b' }, gets('/v2/a?b')], ['/a', gets('/a')]]),
   inLocation('after-rewrite', `set $old $uri; rewrite ^/a/(.*) /$1?c=d break; proxy_set_header X-Old $old; proxy_set_header X-New $uri?$args;
-    proxy_set_header X-Target $request_uri; add_header X-New $uri;`, [['/a/b?e', 200], ['/b?e', 200]],
+    proxy_set_header X-Target $request_uri; add_header X-New $uri;`, [
+    ['/a/b?e', 200, { 'backend.x-new': '/a/b?e', 'x-new': '/a/b', because: 'the verdict is changed: variables have their values from before a rewrite' }], ['/b?e', 200]],
     { fields: ['backend.x-old', 'backend.x-new', 'backend.x-target', 'x-new'] }),
 ];
 
@@ -249,7 +255,7 @@ const headers = [
   ], { paths: withEmpty, fields: ['x-a', 'x-b', 'x-c', 'backend.x-d', 'backend.x-e'] }),
   // The module headers-more changes the request itself, so later variables have the new value.
   inLocation('input-first', 'more_clear_input_headers X-A; more_set_input_headers "X-B: b"; proxy_set_header X-C $http_x_a$http_x_b;', [
-    [{ 'x-a': 'own', 'x-b': 'own' }, { source: 'headers-more', status: 200, 'backend.x-c': 'b' }],
+    [{ 'x-a': 'own', 'x-b': 'own' }, { source: 'headers-more', status: 200, 'backend.x-c': 'b' }, { ...lost('it reads an edited header'), 'backend.x-c': null }],
   ]),
   inLocation('branches', `add_header X-A outer always; if ($arg_a) { add_header X-B a; } if ($arg_b) { set $unused 1; }
     if ($arg_c) { add_header X-B $arg_c always; return 403; } if ($arg_d) { return 302 https://other.test/; }`, [
@@ -310,7 +316,8 @@ const servers = [
     ['/', { status: 200, 'x-a': '1' }], ['/other', 403, lost('the variable belongs to another Ingress')],
   ], { others: [{ ...refusing('', '$closed'), paths: ['Prefix /other second'] }] }),
   // A location sets these variables after the server has run its directives.
-  inServer('server-early', 'if ($best_http_host = "") { return 403; }', [['/', 403]], { nginx: 'set $best_http_host $http_host;' }),
+  inServer('server-early', 'if ($best_http_host = "") { return 403; }', [['/', 403, served('in nginx, the variable is empty there, so no request passes')]],
+    { nginx: 'set $best_http_host $http_host;' }),
 ];
 
 export const snippets = [...conditions, ...order, ...answers, ...headers, ...servers];
@@ -332,9 +339,10 @@ export const withMaps = { name: 'maps', data: { 'http-snippet': maps, 'server-sn
   refusing('map-joined', '$is_write', [[{ method: 'PUT', path: '/?a=1' }, 403], ['/?a=1', 200]]),
   // The location-snippet follows the configuration-snippet.
   inLocation('two-snippets', 'if ($arg_a) { return 410; } rewrite ^/old/(.*) /$1 break;', [
-    ['/?closed=1', 403], ['/?closed=1&a=1', 410], ['/old/a?closed=1', 200], ['/old/a', gets('/a')],
+    ['/?closed=1', 403], ['/?closed=1&a=1', 410], ['/old/a', gets('/a')],
+    ['/old/a?closed=1', 200, { status: 403, backend: null, because: 'an Ingress cannot skip the location-snippet with break' }],
   ]),
-  inLocation('shared-variable', 'if ($arg_a) { set $is_locked 1; }', [['/?a=1', 423], ['/', 200]]),
+  inLocation('shared-variable', 'if ($arg_a) { set $is_locked 1; }', [['/?a=1', 423, lost('the location-snippet uses the variable')]]),
   inServer('two-servers', 'if ($arg_a) { return 410; }', [['/?server=1', 403], ['/?server=1&a=1', 410]]),
   { name: 'snippet-first', annotations: { 'permanent-redirect': 'https://other.test/' }, nginx: `${everywhere} return 301 https://other.test/;`, rows: [
     ['/?closed=1', 403], ['/', 301],
