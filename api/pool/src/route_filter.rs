@@ -19,7 +19,7 @@ use crate::schema::{HEADER_NAME, HEADER_VALUE};
     doc = "A filter that rules and listeners in the same namespace name in an extensionRef."
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite, whileAsleep and actions"))]
+#[x_kube(validation = ("[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions), has(self.sessionCookie)].exists_one(isSet, isSet)", "set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite, whileAsleep, actions and sessionCookie"))]
 pub struct RouteFilterSpec {
     /// The rule matches only requests with such a body. Only for rules of HTTPRoutes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -41,6 +41,24 @@ pub struct RouteFilterSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 128))]
     pub actions: Vec<Action>,
+    /// Sticky sessions, for clusters whose routes lack the experimental field sessionPersistence. Only for rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub session_cookie: Option<SessionCookie>,
+}
+
+/// The cookie that keeps a client at one endpoint.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SessionCookie {
+    /// Name.
+    #[schemars(pattern(HEADER_NAME))]
+    pub name: String,
+    /// Default: /.
+    #[schemars(length(max = 1024), pattern("^/[!-:<-~]*$"))]
+    pub path: Option<String>,
+    /// The time after which the session ends. Default: when the browser closes.
+    #[schemars(pattern(crate::schema::DURATION))]
+    pub max_age: Option<String>,
 }
 
 /// What happens to a request that meets all conditions. Its values can have variables, such as ${host}.

@@ -66,7 +66,7 @@ const ROWS: &[Row] = {
     ("upstream-hash-by", Changed, Nothing, "a BackendPolicy, for all routes to the port. It hashes the address, the path without the query, or one header, cookie or parameter"),
     ("backend-protocol", Equal, Paths, "HTTP, also for an unknown value; HTTPS without verification, by a BackendPolicy; GRPC and GRPCS"),
     ("ssl-passthrough", Changed, Host, "a TLSRoute, as if the controller had `--enable-ssl-passthrough`. Without that flag, set `ingress.ignorePassthrough`"),
-    ("affinity", Changed, Nothing, "`sessionPersistence`, which `migrate` writes for the experimental CRDs of Gateway API v1.7; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
+    ("affinity", Changed, Nothing, "`sessionCookie` of a RouteFilter; the cookie has the path `/` by default, and existing sessions choose their pod once more"),
     ("session-cookie-name session-cookie-path session-cookie-max-age session-cookie-expires session-cookie-domain session-cookie-samesite session-cookie-secure", Equal, Nothing, "settings of the cookie"),
     ("proxy-cookie-domain proxy-cookie-path proxy-redirect-from proxy-redirect-to", Equal, Nothing, "an action that edits Set-Cookie, Location or Refresh; no expressions"),
     ("affinity-canary-behavior", Changed, Nothing, "with `legacy`, a request that a header or a cookie sends to the canary has no session"),
@@ -101,7 +101,7 @@ const EXACT_NOTES: [(&str, &str); 6] = [
     ("auth-url", "`extAuth` of a SecurityPolicy; only the query can have variables. Clients get the authorizer's refusal"),
     ("auth-signin auth-signin-redirect-param", "clients are redirected with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
     ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", "`tls.frontend` of the Gateway. An invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
-    ("affinity", "`sessionPersistence`, which `migrate` writes for the experimental CRDs of Gateway API v1.7; existing sessions choose their pod once more"),
+    ("affinity", "`sessionCookie` of a RouteFilter; existing sessions choose their pod once more"),
 ];
 
 /// The note of an annotation with `ingress.exact`, if it differs.

@@ -23,15 +23,41 @@ const RESERVED_HEADERS: [&str; 9] = [
     "upgrade",
 ];
 
-/// The filter of a rule. `rule` is its name, or its field path if it has none. So the sessions of an unnamed rule end when it moves.
-pub(crate) fn of_rule(
+/// Adds the session of a rule to its filters, unless a RouteFilter has done that.
+///
+/// `rule` is its name, or its field path if it has none. So the sessions of an unnamed rule end when it moves.
+pub(crate) fn add_to_rule(
     view: &Index,
     route: &Meta,
-    rule: &str,
-    backends: &[HttpBackendRef],
-    session: &spec::SessionPersistence,
-) -> Result<Filter, Problem> {
-    check(session)?;
+    (rule, backends): (&str, &[HttpBackendRef]),
+    field: Option<&spec::SessionPersistence>,
+    filters: &mut Vec<Filter>,
+) -> Result<(), Problem> {
+    let of_route_filter = filters.iter_mut().find_map(|filter| match filter {
+        Filter::SessionPersistence(session) => Some(session),
+        _ => None,
+    });
+    match (of_route_filter, field) {
+        (Some(_), Some(_)) => {
+            let message = "it also has a RouteFilter with sessionCookie; keep one of them";
+            return Err(Problem::unsupported(message).at("sessionPersistence"));
+        }
+        (Some(session), None) => {
+            session.key = shared_key(view, route, backends).unwrap_or(session.key);
+        }
+        (None, Some(session)) => {
+            check(session)?;
+            let own_key = || SessionPersistence::derive_key(&route.uid, &(&route.name, rule));
+            let key = shared_key(view, route, backends).unwrap_or_else(own_key);
+            filters.push(filter(session, key));
+        }
+        (None, None) => {}
+    }
+    Ok(())
+}
+
+/// The key of the first Service, if the route has the label for shared sessions.
+fn shared_key(view: &Index, route: &Meta, backends: &[HttpBackendRef]) -> Option<[u8; 32]> {
     let is_shared = route
         .labels
         .get(SHARED_SESSIONS_LABEL)
@@ -49,15 +75,9 @@ pub(crate) fn of_rule(
         .filter(is_local);
     let service = first
         .filter(|_| is_shared)
-        .and_then(|first| view.service(&ServiceKey::new(&route.namespace, &first.name)));
-    let key = match service {
-        Some(service) => SessionPersistence::derive_key(
-            &service.meta.uid,
-            &(SHARED_SESSIONS_LABEL, &service.meta.name),
-        ),
-        None => SessionPersistence::derive_key(&route.uid, &(&route.name, rule)),
-    };
-    Ok(filter(session, key))
+        .and_then(|first| view.service(&ServiceKey::new(&route.namespace, &first.name)))?;
+    let purpose = (SHARED_SESSIONS_LABEL, &service.meta.name);
+    Some(SessionPersistence::derive_key(&service.meta.uid, &purpose))
 }
 
 /// The filter of a backend. The field of an XBackend has precedence over a policy. The status of each reports its mistakes.

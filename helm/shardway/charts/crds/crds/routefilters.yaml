@@ -493,6 +493,30 @@ spec:
                 - pattern
                 - substitution
                 type: object
+              sessionCookie:
+                description: >-
+                  Sticky sessions, for clusters whose routes lack the experimental field
+                  sessionPersistence. Only for rules.
+                nullable: true
+                properties:
+                  maxAge:
+                    description: "The time after which the session ends. Default: when the browser closes."
+                    nullable: true
+                    pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                    type: string
+                  name:
+                    description: Name.
+                    pattern: ^[-A-Za-z0-9_.]{1,256}$
+                    type: string
+                  path:
+                    description: "Default: /."
+                    maxLength: 1024
+                    nullable: true
+                    pattern: ^/[!-:<-~]*$
+                    type: string
+                required:
+                - name
+                type: object
               whileAsleep:
                 description: |-
                   Answers at once while a Service with the annotation shardway.dev/wake has no ready endpoint. Policies and other filters apply first. Only
@@ -558,8 +582,8 @@ spec:
             x-kubernetes-validations:
             - message: >-
                 set exactly one of bodyMatch, bodyLimit, directResponse, pathRewrite,
-                whileAsleep and actions
-              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions)].exists_one(isSet, isSet)"
+                whileAsleep, actions and sessionCookie
+              rule: "[has(self.bodyMatch), has(self.bodyLimit), has(self.directResponse), has(self.pathRewrite), has(self.whileAsleep), has(self.actions), has(self.sessionCookie)].exists_one(isSet, isSet)"
         required:
         - spec
         title: RouteFilter

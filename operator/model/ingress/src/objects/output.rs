@@ -28,6 +28,8 @@ pub(crate) struct Output<'a> {
     validated: BTreeSet<usize>,
     objects: Vec<Generated>,
     keys: BTreeSet<ObjectKey>,
+    /// The names of the RouteFilters with `sessionCookie`.
+    session_filters: BTreeSet<String>,
     /// For a referring kind and namespace and a target: the Ingress that needs the reference.
     references: BTreeMap<(Kind, String, ObjectKey), ObjectKey>,
 }
@@ -43,6 +45,7 @@ impl<'a> Output<'a> {
             validated: BTreeSet::new(),
             objects: Vec::new(),
             keys: BTreeSet::new(),
+            session_filters: BTreeSet::new(),
             references: BTreeMap::new(),
         }
     }
@@ -105,9 +108,18 @@ impl<'a> Output<'a> {
         if kind == Kind::Gateway {
             document.object["metadata"]["labels"] = json!({api::ingress::HOST_LABEL: "true"});
         }
+        if document.object["spec"].get("sessionCookie").is_some() {
+            self.session_filters.insert(document.name.clone());
+        }
+        let has_session = |rule: &Value| {
+            let filters = items(&rule["filters"]).iter();
+            let mut names = filters.filter_map(|filter| filter["extensionRef"]["name"].as_str());
+            rule.get("sessionPersistence").is_some()
+                || names.any(|name| self.session_filters.contains(name))
+        };
         if items(&document.object["spec"]["rules"])
             .iter()
-            .any(|rule| rule.get("sessionPersistence").is_some())
+            .any(has_session)
         {
             document.object["metadata"]["labels"] =
                 json!({api::ingress::SHARED_SESSIONS_LABEL: "true"});

@@ -154,12 +154,21 @@ impl<'a> Rules<'a> {
                 Some(location.pattern.literal()).filter(|path| is_literal && !path.contains(';'))
             );
         }
-        let rule = |header: Option<&Value>, backend_refs: &[&Value]| {
+        // The standard CRDs lack the field, and a derived route must also work below level 4.
+        let mut session_filter = None;
+        if !session.is_null() && !matches!(output.naming, Naming::Derived { .. }) {
+            let field = session.take();
+            let cookie = json!({"name": field["cookie"]["name"], "path": field["cookie"]["path"], "maxAge": field["absoluteTimeout"]});
+            session_filter =
+                Some(self.route_filter("session", json!({"sessionCookie": cookie}), output));
+        }
+        let rule = |header: Option<&Value>, backend_refs: &[&Value], has_sessions: bool| {
+            let session_filter = session_filter.as_ref().filter(|_| has_sessions);
             json!({
                 "matches": [{"path": path_match, "headers": [header]}],
-                "filters": filters,
+                "filters": Vec::from_iter(filters.iter().flatten().chain(session_filter)),
                 "backendRefs": backend_refs,
-                "sessionPersistence": session,
+                "sessionPersistence": has_sessions.then_some(&session),
             })
         };
         let mut main_ref = forward.backend.reference();
@@ -171,7 +180,7 @@ impl<'a> Rules<'a> {
             backend,
         )) = forward.canary
         else {
-            return vec![rule(None, &[&main_ref])];
+            return vec![rule(None, &[&main_ref], true)];
         };
         let mut canary_ref = backend.reference();
         let service = Kind::Service.object(owner.namespace(), &backend.service);
@@ -189,11 +198,8 @@ impl<'a> Rules<'a> {
         let to_main = [&main_ref];
         let conditions = canary.conditions.iter();
         let mut rules = Vec::from_iter(conditions.map(|(header, is_canary)| {
-            let mut rule = rule(Some(header), if *is_canary { &to_canary } else { &to_main });
-            if *is_canary && !canary.has_sessions {
-                rule["sessionPersistence"] = Value::Null;
-            }
-            rule
+            let backends = if *is_canary { &to_canary[..] } else { &to_main };
+            rule(Some(header), backends, !is_canary || canary.has_sessions)
         }));
         main_ref["weight"] = json!(canary.main_weight);
         canary_ref["weight"] = json!(canary.weight);
@@ -206,6 +212,7 @@ impl<'a> Rules<'a> {
             } else {
                 &both
             },
+            true,
         ));
         rules
     }

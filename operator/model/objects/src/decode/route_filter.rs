@@ -6,10 +6,12 @@ use api::expression::{Expression, PathRewrite};
 use api::{Problem, problem};
 use api_pool::route_filter::{self, BodyCondition, RouteFilterSpec};
 use api_snapshot::config::{
-    BodyMatch, BodyPart, DirectResponse, Filter, HeaderChanges, NameValue, ValuePattern,
+    BodyMatch, BodyPart, DirectResponse, Filter, HeaderChanges, NameValue, SessionCookie,
+    SessionPersistence, ValuePattern,
 };
 use serde_json::Value;
 
+use super::duration::milliseconds;
 use super::fields::{list, spec};
 use crate::spec::{Meta, Object, RouteFilter};
 
@@ -34,6 +36,7 @@ pub(super) fn route_filter(object: &Value, meta: Meta) -> Result<Object, Problem
         spec.direct_response
             .map(|spec| Filter::DirectResponse(response(spec, 200))),
         spec.while_asleep.map(while_asleep),
+        spec.session_cookie.map(|cookie| session(cookie, &meta)),
         (!actions.is_empty()).then_some(Filter::Actions(actions)),
         spec.path_rewrite.map(|rewrite| Filter::PathRewrite {
             pattern: rewrite.pattern,
@@ -100,6 +103,24 @@ fn condition(spec: BodyCondition) -> (BodyPart, ValuePattern) {
         _ => ValuePattern::Exact(spec.value),
     };
     (part, value)
+}
+
+/// The rules that use the RouteFilter share their sessions.
+fn session(spec: route_filter::SessionCookie, meta: &Meta) -> Filter {
+    let timeout_ms = spec
+        .max_age
+        .as_deref()
+        .and_then(milliseconds)
+        .filter(|ms| *ms > 0);
+    Filter::SessionPersistence(Box::new(SessionPersistence {
+        name: spec.name,
+        cookie: Some(SessionCookie {
+            path: spec.path.unwrap_or_else(|| "/".into()),
+            is_permanent: timeout_ms.is_some(),
+        }),
+        timeout_secs: timeout_ms.map(|ms| u32::try_from(ms.div_ceil(1000)).unwrap_or(u32::MAX)),
+        key: SessionPersistence::derive_key(&meta.uid, &meta.name),
+    }))
 }
 
 fn while_asleep(spec: route_filter::WhileAsleep) -> Filter {

@@ -39,6 +39,10 @@ pub struct RouteFilter {
 impl RouteFilter {
     /// The format level that a rule with this filter needs.
     pub fn level(&self) -> Level {
-        self.filter.level()
+        match self.filter {
+            // Shards have always had it, but earlier operators cannot read the field.
+            Filter::SessionPersistence(_) => Level::ACTIONS,
+            _ => self.filter.level(),
+        }
     }
 }

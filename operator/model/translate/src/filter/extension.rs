@@ -172,6 +172,14 @@ fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
                     .at("spec.actions"),
             )
         }
+        Filter::SessionPersistence(_)
+            if !matches!(context.from.kind, Kind::HttpRoute | Kind::GrpcRoute) =>
+        {
+            Err(
+                Problem::unsupported("a listener has no backend; move the filter to a rule")
+                    .at("spec.sessionCookie"),
+            )
+        }
         Filter::Actions(actions) => actions.iter().enumerate().try_for_each(|(index, action)| {
             let replaced = action.replacements.iter().map(|one| &one.pattern);
             let mut patterns = action

@@ -36,18 +36,16 @@ pub(super) fn translate(
         &format!("{at}.filters"),
         unresolved,
     )?;
-    if let Some(spec) = &rule.session {
-        filters.push(
-            session::of_rule(
-                context.view,
-                &context.route.meta,
-                rule.name.as_deref().unwrap_or(at),
-                &rule.backend_refs,
-                spec,
-            )
-            .map_err(|problem| problem.at(at))?,
-        );
-    }
+    let name = rule.name.as_deref().unwrap_or(at);
+    let (view, route) = (context.view, &context.route.meta);
+    session::add_to_rule(
+        view,
+        route,
+        (name, &rule.backend_refs),
+        rule.session.as_deref(),
+        &mut filters,
+    )
+    .map_err(|problem| problem.at(at))?;
     Ok(RuleSpec {
         name: rule.name.clone(),
         created_at: context.route.meta.created_at,

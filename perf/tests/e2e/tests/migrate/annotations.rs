@@ -105,7 +105,7 @@ fn ingresses() -> Vec<Value> {
                 location = /dav { return 301 $scheme://$host/remote; }
                 location = /robots.txt { return 200 "User-agent: *\nDisallow: /\n"; }"#,
         })),
-        ingress("legacy", "portal", &["Prefix /legacy main"], &json!({"configuration-snippet": "if ($http_user_agent !~* browser) { return 403; }"})),
+        ingress("legacy", "portal", &["Prefix /legacy main"], &json!({"configuration-snippet": "if ($unknown !~* browser) { return 403; }"})),
         ingress("closed", "closed", &["Prefix /app main"], &json!({"server-snippet": "location ~ ^/ { deny all; }"})),
         ingress("slash", "slash", &["Prefix /app/ main"], &json!({})),
         ingress("old", "old", &["Exact /other main"], &json!({"permanent-redirect": "https://new.test/archive"})),
