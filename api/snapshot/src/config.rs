@@ -10,6 +10,7 @@ mod encoding;
 mod external_auth;
 mod filter;
 mod grpc;
+mod header_changes;
 mod host_owners;
 mod mirror;
 mod policy;
@@ -41,8 +42,9 @@ pub use self::client::{
 };
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
-pub use self::filter::{Filter, HeaderChanges, PathChange, Redirect, Rewrite};
+pub use self::filter::{Filter, PathChange, Redirect, Rewrite};
 pub use self::grpc::GrpcCondition;
+pub use self::header_changes::HeaderChanges;
 pub use self::host_owners::HostOwners;
 pub use self::mirror::Mirror;
 pub use self::policy::{Merging, PolicySpec, PolicyTarget};

@@ -383,7 +383,7 @@ impl<B> Step<B> {
     pub(crate) fn depends_on_path(&self) -> bool {
         match self {
             Self::ExternalAuth(_) => true,
-            Self::Actions(actions) => actions.answer_by_path(),
+            Self::Actions(actions) => actions.answers_by_path(),
             Self::Authorization(authorization) => authorization.has_paths(),
             Self::Alternative(alternative) => alternative.step.depends_on_path(),
             _ => false,
@@ -438,7 +438,9 @@ impl<B> Step<B> {
                 Ok(Some(answer)) => Flow::Respond(Reply::Filter(answer)),
                 Err(cause) => refuse(cause),
             },
-            Self::Actions(actions) => actions.on_request(head, hooks),
+            Self::Actions(actions) => actions.on_request(head, |edits| {
+                hooks.get_or_insert_default().edits.extend(edits);
+            }),
             Self::BodyLimit(bytes) => Flow::Need(Need::BodyLimit(*bytes)),
             Self::ExternalAuth(authorizer) => authorizer.on_request(),
             Self::Session => Flow::Need(Need::Session),

@@ -4,7 +4,8 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{
-    Action, BodyMatch, Cors, DirectResponse, ExternalAuth, Mirror, NameValue, SessionPersistence,
+    Action, BodyMatch, Cors, DirectResponse, ExternalAuth, HeaderChanges, Mirror,
+    SessionPersistence,
 };
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
@@ -81,20 +82,6 @@ impl Filter {
     pub fn is_while_asleep(&self) -> bool {
         matches!(self, Self::WhileAsleep { .. })
     }
-}
-
-/// Header changes: first `set`, then `add`, then `remove`. Names are lower-case.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
-pub struct HeaderChanges {
-    /// Replaces all values of the name.
-    #[n(0)]
-    pub set: Vec<NameValue>,
-    /// Adds one value.
-    #[n(1)]
-    pub add: Vec<NameValue>,
-    /// Removes all values of the name.
-    #[n(2)]
-    pub remove: Vec<String>,
 }
 
 /// HTTPRequestRedirectFilter. An absent part is taken from the request; the port as the API says

@@ -64,20 +64,20 @@ impl Refreshes {
         })
     }
 
-    /// The result of the refresh with this key. `refresh` runs unless another request or one of the `peers` has begun it. `None` if the namespace has no room.
+    /// The result of the refresh with this id. `call_issuer` runs unless another request or one of the `peers` has begun it. `None` if the namespace has no room.
     ///
     /// Cancel safe: the refresh has its own task, because the issuer would not repeat its answer.
     pub(crate) async fn share(
         self: &Arc<Self>,
-        key: blake3::Hash,
+        id: blake3::Hash,
         peers: Peers,
         tenant: TenantId,
         namespace: &str,
-        refresh: impl Future<Output = Refreshed> + 'static,
+        call_issuer: impl Future<Output = Refreshed> + 'static,
     ) -> Option<Refreshed> {
         let mut result = {
             let mut entries = self.entries.lock();
-            match entries.get(&key).filter(|entry| entry.is_current()) {
+            match entries.get(&id).filter(|entry| entry.is_current()) {
                 Some(entry) => entry.result.clone(),
                 None => {
                     let mut memory = self.memory.part(namespace).of_tenant(tenant);
@@ -86,7 +86,7 @@ impl Refreshes {
                         .then_some(())?;
                     let (sender, result) = watch::channel(None);
                     entries.insert(
-                        key,
+                        id,
                         Entry {
                             result: result.clone(),
                             gateway: peers.gateway,
@@ -96,7 +96,7 @@ impl Refreshes {
                     );
                     let all = Arc::clone(self);
                     crate::scheduler::spawn(async move {
-                        sender.send_replace(Some(all.run(key, &peers, refresh).await));
+                        sender.send_replace(Some(all.run(id, &peers, call_issuer).await));
                     });
                     result
                 }
@@ -108,14 +108,14 @@ impl Refreshes {
 
     async fn run(
         &self,
-        key: blake3::Hash,
+        id: blake3::Hash,
         peers: &Peers,
-        refresh: impl Future<Output = Refreshed>,
+        call_issuer: impl Future<Output = Refreshed>,
     ) -> Refreshed {
         if !peers.addresses.is_empty() {
             match peers
-                .turn(key, |failed| {
-                    self.caller(peers.gateway, key, peers.own, failed)
+                .turn(id, |failed| {
+                    self.arbitrate(peers.gateway, id, peers.own, failed)
                 })
                 .await
             {
@@ -124,7 +124,7 @@ impl Refreshes {
                 Turn::Other(result) => return result,
             }
         }
-        refresh.await
+        call_issuer.await
     }
 
     /// The datagram for another shard. `None` if its question is not signed with the key of its Gateway.
@@ -132,11 +132,11 @@ impl Refreshes {
         &self,
         question: &Question,
         datagram: &[u8],
-        key: &[u8; 32],
+        datagram_key: &[u8; 32],
     ) -> Option<Vec<u8>> {
-        question.is_signed(datagram, key).then_some(())?;
+        question.is_signed(datagram, datagram_key).then_some(())?;
         let answer = match question.ask {
-            Ask::Caller(failed) => Answer::Caller(self.caller(
+            Ask::Caller(failed) => Answer::Caller(self.arbitrate(
                 question.gateway,
                 question.refresh,
                 question.sender,
@@ -165,23 +165,23 @@ impl Refreshes {
                 }
             }
         };
-        question.seal(&answer, key)
+        question.seal(&answer, datagram_key)
     }
 
     /// As the arbiter: the shard that calls the issuer. That is the `asking` one, unless another one was first and has not `failed`.
-    fn caller(
+    fn arbitrate(
         &self,
         gateway: u64,
-        key: blake3::Hash,
+        id: blake3::Hash,
         asking: ShardId,
         failed: Option<ShardId>,
     ) -> ShardId {
         let mut all = self.callers.lock();
         let callers = all.entry(gateway).or_default();
-        match callers.get(&key) {
+        match callers.get(&id) {
             Some((first, _)) if Some(*first) != failed => return *first,
             None if callers.len() >= CALLERS_MAX => self.events.count(Event::RefreshUnshared),
-            _ => _ = callers.insert(key, (asking, Instant::now())),
+            _ => _ = callers.insert(id, (asking, Instant::now())),
         }
         asking
     }

@@ -263,7 +263,13 @@ pub fn of_trusted_proxy(headers: &Headers) -> Headers {
     let derived = [&X_FORWARDED_FOR, &X_FORWARDED_PROTO, &X_FORWARDED_PORT];
     let mut kept = Headers::new();
     for (name, value) in headers.iter() {
-        if name.as_str().starts_with("x-forwarded-") && derived.iter().all(|of| name != **of) {
+        // Authorizers and logins build URLs from it, so it must not supply a path.
+        let is_in_hosts = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._:[], ".contains(byte);
+        let is_valid = name != X_FORWARDED_HOST || value.as_bytes().iter().all(is_in_hosts);
+        if is_valid
+            && name.as_str().starts_with("x-forwarded-")
+            && derived.iter().all(|of| name != **of)
+        {
             kept.append(name, value);
         }
     }

@@ -7,18 +7,18 @@ use std::sync::Arc;
 
 use api::expression::PathRewrite;
 use api::path::normalise_request;
-use api::template::{Part, Template, Variable};
+use api::template::{Template, Variable};
 use api_snapshot::config::{self, ActionAnswer, Filter, RuleSpec};
 use bytes::Bytes;
+use http::StatusCode;
 use http::uri::Authority;
-use http::{HeaderValue, StatusCode};
 
 use self::condition::Conditions;
 pub(super) use self::edits::ResponseEdit;
 use self::edits::{HeaderTemplates, Replacement};
 use super::head::RequestHead;
 use super::variables::{Values, Work, template};
-use super::{Flow, Reply, ResponseHooks, refuse};
+use super::{Flow, Reply, refuse};
 use crate::filter::{HeaderOps, compile_response};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
@@ -35,9 +35,15 @@ struct Action {
     response_headers: HeaderTemplates,
     success_headers: HeaderTemplates,
     replacements: Box<[Replacement]>,
-    /// The host, the path and the query.
-    rewrite: [Option<Template>; 3],
+    rewrite: Rewrite<Template>,
     answer: Option<Answer>,
+}
+
+#[derive(Debug, Default)]
+struct Rewrite<T> {
+    host: Option<T>,
+    path: Option<T>,
+    query: Option<T>,
 }
 
 #[derive(Debug)]
@@ -50,8 +56,8 @@ enum Answer {
 #[derive(Default)]
 struct Outcome<'s> {
     headers: Vec<HeaderOps>,
-    /// The host, the path and the query. The last rewrite of each part wins.
-    target: [Option<String>; 3],
+    /// The last rewrite of each part wins.
+    target: Rewrite<String>,
     edits: Vec<ResponseEdit>,
     reply: Option<Reply<'s>>,
 }
@@ -83,19 +89,19 @@ impl Actions {
     }
 
     /// Whether a condition reads the certificate of the client.
-    pub fn read_certificate(&self) -> bool {
+    pub fn reads_certificate(&self) -> bool {
         self.0
             .iter()
-            .any(|action| action.conditions.read(Variable::is_of_certificate))
+            .any(|action| action.conditions.reads_any(Variable::is_of_certificate))
     }
 
     /// Whether the path decides about an answer.
-    pub(super) fn answer_by_path(&self) -> bool {
+    pub(super) fn answers_by_path(&self) -> bool {
         let mut answering = self.0.iter().filter(|action| action.answer.is_some());
         answering.any(|action| {
             action
                 .conditions
-                .read(|variable| *variable == Variable::Path)
+                .reads_any(|variable| *variable == Variable::Path)
         })
     }
 
@@ -103,11 +109,11 @@ impl Actions {
     pub(super) fn on_request<B>(
         &self,
         head: &mut RequestHead<'_>,
-        hooks: &mut Option<ResponseHooks<B>>,
+        keep_edits: impl FnOnce(Vec<ResponseEdit>),
     ) -> Flow<'_, B> {
         let result = self.outcome(head).and_then(|outcome| {
             if !outcome.edits.is_empty() {
-                hooks.get_or_insert_default().edits.extend(outcome.edits);
+                keep_edits(outcome.edits);
             }
             if outcome.reply.is_none() {
                 outcome
@@ -123,18 +129,18 @@ impl Actions {
 
     fn outcome(&self, head: &RequestHead<'_>) -> Result<Outcome<'_>, Cause> {
         let (mut outcome, work) = (Outcome::default(), &mut Work::new());
-        let other_paths = match self.answer_by_path() {
+        let other_paths = match self.answers_by_path() {
             true => condition::other_paths(head.path()),
             false => Vec::new(),
         };
         for action in &self.0 {
             let request = Values::of(head);
-            let Some(groups) = action.conditions.groups(request, work)? else {
+            let Some(groups) = action.conditions.evaluate(request, work)? else {
                 // A backend may read `//admin` or `/a/..%2Fadmin` as `/admin`, for which the action would answer.
                 for path in other_paths.iter().filter(|_| action.answer.is_some()) {
                     if action
                         .conditions
-                        .groups(Values { path, ..request }, work)?
+                        .evaluate(Values { path, ..request }, work)?
                         .is_some()
                     {
                         return Err(Cause::AmbiguousPath);
@@ -171,11 +177,11 @@ impl Action {
                 .into_iter()
                 .map(Replacement::compile)
                 .collect::<Result<_, _>>()?,
-            rewrite: [
-                optional(spec.host)?,
-                optional(spec.path)?,
-                optional(spec.query)?,
-            ],
+            rewrite: Rewrite {
+                host: optional(spec.host)?,
+                path: optional(spec.path)?,
+                query: optional(spec.query)?,
+            },
             answer: match spec.answer {
                 None => None,
                 Some(ActionAnswer::Redirect(status, location)) => {
@@ -211,11 +217,15 @@ impl Action {
                 .expand(values, work)?
                 .map(ResponseEdit::OnSuccess),
         );
-        let parts = outcome.target.iter_mut().zip(&self.rewrite);
-        for ((part, template), is_query) in parts.zip([false, false, true]) {
-            if let Some(template) = template {
-                *part = Some(values.target(template, is_query, work)?);
-            }
+        let (from, to) = (&self.rewrite, &mut outcome.target);
+        if let Some(host) = &from.host {
+            to.host = Some(values.target(host, work)?);
+        }
+        if let Some(path) = &from.path {
+            to.path = Some(values.target(path, work)?);
+        }
+        if let Some(query) = &from.query {
+            to.query = Some(values.query(query, work)?);
         }
         outcome.reply = match &self.answer {
             None => None,
@@ -223,30 +233,16 @@ impl Action {
                 Some(Reply::Filter(FilterAnswer::Direct(*status, headers, body)))
             }
             Some(Answer::Redirect(status, to)) => {
-                Some(Reply::Redirect(*status, location(to, values, work)?))
+                Some(Reply::Redirect(*status, values.location(to, work)?))
             }
         };
         Ok(())
     }
 }
 
-fn location(
-    template: &Template,
-    values: Values<'_>,
-    work: &mut Work,
-) -> Result<HeaderValue, Cause> {
-    let location = values.header_value(template, work)?;
-    // A browser reads what follows `//` or `/\` as a host, which only the template may name.
-    let names_host = matches!(template.0.first(), Some(Part::Text(text)) if text.starts_with("//"));
-    match location.as_bytes() {
-        [b'/', b'/' | b'\\', ..] if !names_host => Err(Cause::BadRequest),
-        _ => Ok(location),
-    }
-}
-
 fn rewrite(
     head: &mut RequestHead<'_>,
-    [host, path, query]: [Option<String>; 3],
+    Rewrite { host, path, query }: Rewrite<String>,
 ) -> Result<(), Cause> {
     if let Some(host) = host {
         let is_valid = !host.contains('@') && host.parse::<Authority>().is_ok();

@@ -109,7 +109,7 @@ impl<B> Authorizer<B> {
         let exact_target = self
             .exact_target
             .as_ref()
-            .map(|text| values.target(text, false, work))
+            .map(|text| values.target(text, work))
             .transpose()?;
         let headers = self
             .call_headers
@@ -135,12 +135,7 @@ impl<B> Authorizer<B> {
                 *text = text.replace("{url}", &escaped);
             }
         }
-        HeaderValue::from_bytes(
-            &Values::of(head)
-                .expand(&template.0, &mut Work::new())
-                .ok()?,
-        )
-        .ok()
+        Values::of(head).location(&template, &mut Work::new()).ok()
     }
 
     /// The settings of its cache.

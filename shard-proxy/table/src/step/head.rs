@@ -81,7 +81,9 @@ impl<'a> RequestHead<'a> {
 
     /// The host as the client has written it, with its port.
     pub fn authority(&self) -> &str {
-        self.text(&X_FORWARDED_HOST).unwrap_or_default()
+        self.text(&X_FORWARDED_HOST)
+            .or_else(|| self.text(&HOST))
+            .unwrap_or_default()
     }
 
     /// Whether the client uses TLS, to this shard or to a trusted proxy.

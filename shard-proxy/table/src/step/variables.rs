@@ -10,7 +10,7 @@ use super::head::{Peer, RequestHead};
 use crate::invalid::{InvalidValue, invalid};
 use crate::message::Cause;
 
-/// Bytes and states that the templates and patterns of one step can visit: a few milliseconds.
+/// Bytes and automaton states that one `Step` may visit for one request: a few milliseconds.
 const STEPS_MAX: usize = 1 << 20;
 /// Length of a header or a target from a template. Common servers accept no more.
 const VALUE_BYTES_MAX: usize = 16 << 10;
@@ -45,6 +45,13 @@ pub(super) struct Group {
     pub(super) text: Vec<u8>,
     /// Whether it comes from the query, where `&` and `+` have their meanings already.
     pub(super) is_of_query: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UrlPart {
+    Target,
+    Query,
+    Location,
 }
 
 impl<'v> Values<'v> {
@@ -95,14 +102,35 @@ impl<'v> Values<'v> {
         }
     }
 
-    /// A part of a request target. A value from a header or from the path can neither end it nor add a parameter.
-    pub(super) fn target(
+    /// A host, or a request target.
+    pub(super) fn target(self, template: &Template, work: &mut Work) -> Result<String, Cause> {
+        self.url(template, UrlPart::Target, work)
+    }
+
+    /// A query, without `?`.
+    pub(super) fn query(self, template: &Template, work: &mut Work) -> Result<String, Cause> {
+        self.url(template, UrlPart::Query, work)
+    }
+
+    /// The URL of a redirect.
+    pub(super) fn location(
         self,
         template: &Template,
-        mut is_in_query: bool,
         work: &mut Work,
-    ) -> Result<String, Cause> {
-        let mut text = String::new();
+    ) -> Result<HeaderValue, Cause> {
+        let location = self.url(template, UrlPart::Location, work)?;
+        // A browser reads what follows `//` or `/\` as a host, which only the template may name.
+        let names_host =
+            matches!(template.0.first(), Some(Part::Text(text)) if text.starts_with("//"));
+        match location.as_bytes() {
+            [b'/', b'/' | b'\\', ..] if !names_host => Err(Cause::BadRequest),
+            text => header_value(text),
+        }
+    }
+
+    /// A value from a header or from the path can neither end the URL nor add a parameter.
+    fn url(self, template: &Template, kind: UrlPart, work: &mut Work) -> Result<String, Cause> {
+        let (mut text, mut is_in_query) = (String::new(), kind == UrlPart::Query);
         for part in &template.0 {
             let is_own = matches!(part, Part::Text(_));
             let is_one_value = is_in_query && !is_own && !self.is_of_query(part);
@@ -110,7 +138,8 @@ impl<'v> Values<'v> {
                 is_in_query |= is_own && byte == b'?';
                 let is_special =
                     b"\"#<>`".contains(&byte) || is_one_value && b"&+;".contains(&byte);
-                match byte.is_ascii_graphic() && !is_special {
+                let is_fragment = is_own && byte == b'#' && kind == UrlPart::Location;
+                match byte.is_ascii_graphic() && !is_special || is_fragment {
                     true => text.push(byte.into()),
                     false => text += &format!("%{byte:02X}"),
                 }

@@ -103,6 +103,10 @@ fn a_mistake_in_an_action_names_its_fix() {
             "move them to another action",
         ),
         (
+            "{requestHeaders: {set: [{name: Host, value: a.test}]}}",
+            "use rewrite.host",
+        ),
+        (
             r#"{when: [{value: "${path}", pattern: /a}]}"#,
             "it has no effect",
         ),
@@ -115,4 +119,36 @@ fn a_mistake_in_an_action_names_its_fix() {
         demo.wait_for_problem(message);
     }
     demo.wait_for_status(ANN, "/staff", 500);
+}
+
+#[test]
+fn a_client_chooses_neither_the_host_nor_a_parameter_of_a_sign_in() {
+    let demo = Demo::start(&[]);
+    let policy = r#"{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, metadata: {namespace: demo, name: sign-in},
+        spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: edge}], strategy: Additive, extAuth: {backendRef: {name: app, port: 80},
+        path: /status/401, signInFor: All, signInURL: "/${query.lang}/login?page=${path}"}}}
+---
+{apiVersion: shardway.dev/v1alpha1, kind: ClientPolicy, metadata: {namespace: demo, name: proxy},
+        spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: edge}], clientIP: {from: XForwardedFor, trustedCIDRs: [127.0.0.0/8]}}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {namespace: demo, name: all},
+        spec: {parentRefs: [{name: edge}], rules: [{backendRefs: [{name: app, port: 80}]}]}}"#;
+    demo.write("sign-in.yaml", policy);
+    demo.wait_for_status("", "/?lang=en", 302);
+    let escaped = demo.get("", "/a&rd=other?lang=en");
+    assert!(
+        escaped.contains("location: /en/login?page=/a%26rd=other"),
+        "{escaped}"
+    );
+    assert_eq!(demo.statuses("", "/?lang=/other.test"), [401; 2]);
+
+    demo.write(
+        "sign-in.yaml",
+        &policy.replace("/status/401", "/status/200"),
+    );
+    demo.wait_for_status("", "/", 200);
+    for (host, is_kept) in [("public.test", true), ("public.test/open/?", false)] {
+        let response = demo.get(&format!("-H 'X-Forwarded-Host: {host}'"), "/");
+        assert_eq!(response.contains("public.test"), is_kept, "{response}");
+    }
 }

@@ -31,7 +31,7 @@ pub(crate) struct Question {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ask {
-    /// Who calls the issuer? The shard in it has failed to.
+    /// Asks which shard calls the issuer. The argument is an earlier caller that gave no result.
     Caller(Option<ShardId>),
     /// The piece of the result with this number.
     Piece(u32),

@@ -12,7 +12,7 @@ use tokio::net::UdpSocket;
 use super::datagram::{Answer, Ask, PIECE_BYTES, Question};
 use super::result::Refreshed;
 
-/// A shard that does not answer one of these attempts counts as gone.
+/// A shard that answers none of these attempts counts as gone.
 const ATTEMPTS: u32 = 4;
 const ATTEMPT: Duration = Duration::from_millis(75);
 /// Time between two questions to a caller that still waits for the issuer.
@@ -34,11 +34,11 @@ pub(crate) struct Peers {
     pub(crate) key: [u8; 32],
 }
 
-/// Who gets the result of a refresh.
+/// Which shard calls the issuer.
 pub(super) enum Turn {
     /// This shard must call the issuer.
     Own,
-    /// The same, because other shards have not answered.
+    /// This shard must call the issuer without an agreement, because other shards have not answered.
     Alone,
     Other(Refreshed),
 }

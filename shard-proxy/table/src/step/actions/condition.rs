@@ -33,7 +33,7 @@ impl Conditions {
                 expression: expression(spec.pattern.clone())?,
                 groups: action
                     .needs_groups(spec)
-                    .then(|| groups(&spec.pattern))
+                    .then(|| compile_groups(&spec.pattern))
                     .transpose()?,
                 is_negated: spec.is_negated,
             })
@@ -41,7 +41,7 @@ impl Conditions {
         all.collect::<Result<_, _>>().map(Self)
     }
 
-    pub(super) fn read(&self, is_wanted: impl Fn(&Variable) -> bool) -> bool {
+    pub(super) fn reads_any(&self, is_wanted: impl Fn(&Variable) -> bool) -> bool {
         self.0
             .iter()
             .flat_map(|one| one.value.variables())
@@ -49,12 +49,13 @@ impl Conditions {
     }
 
     /// The groups, if all conditions hold.
-    pub(super) fn groups(
+    pub(super) fn evaluate(
         &self,
         request: Values<'_>,
         work: &mut Work,
     ) -> Result<Option<Vec<Group>>, Cause> {
-        if matches!(request.head.peer, Peer::Unknown) && self.read(Variable::is_of_certificate) {
+        if matches!(request.head.peer, Peer::Unknown) && self.reads_any(Variable::is_of_certificate)
+        {
             return Ok(None);
         }
         let mut groups = Vec::new();
@@ -90,7 +91,7 @@ impl Conditions {
     }
 }
 
-pub(super) fn groups(pattern: &str) -> Result<Arc<Groups>, InvalidValue> {
+pub(super) fn compile_groups(pattern: &str) -> Result<Arc<Groups>, InvalidValue> {
     Groups::shared(pattern).ok_or_else(|| invalid("regular expression", pattern.to_owned()))
 }
 

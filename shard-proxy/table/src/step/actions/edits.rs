@@ -7,7 +7,7 @@ use api::template::{Part, Template};
 use api_snapshot::config::{HeaderChanges, HeaderReplacement};
 use http::HeaderName;
 
-use super::condition::groups;
+use super::condition::compile_groups;
 use crate::filter::{HeaderOps, header_name};
 use crate::invalid::InvalidValue;
 use crate::message::Cause;
@@ -89,7 +89,7 @@ impl Replacement {
     pub(super) fn compile(spec: HeaderReplacement) -> Result<Self, InvalidValue> {
         Ok(Self {
             name: header_name(spec.name)?,
-            pattern: groups(&spec.pattern)?,
+            pattern: compile_groups(&spec.pattern)?,
             value: template(&spec.value)?,
         })
     }
