@@ -280,3 +280,44 @@ fn response_headers(spec: &mut Spec) {
         value,
     );
 }
+
+/// Envoy removes these headers before it matches a rule, and shards after that. `rules` are those of the targets.
+pub(crate) fn report_early_removal(
+    spec: &mut Spec,
+    rules: &[(&operator_objects::Document, &serde_json::Value)],
+) {
+    use crate::targets::items;
+    const PATH: &str = "headers.earlyRequestHeaders.remove";
+    let Some(removed) = spec
+        .fields
+        .iter()
+        .find(|field| field.name == "removeHeaders")
+    else {
+        return;
+    };
+    let is_removed = |header: &serde_json::Value| {
+        let name = header["name"].as_str().unwrap_or_default();
+        items(&removed.value)
+            .filter_map(|one| one.as_str())
+            .any(|one| one.eq_ignore_ascii_case(name))
+    };
+    let selecting = rules.iter().find(|(_, rule)| {
+        items(&rule["matches"])
+            .flat_map(|one| items(&one["headers"]))
+            .any(is_removed)
+    });
+    match selecting {
+        Some((route, _)) => {
+            let message = format!(
+                "a client could select a rule of {} with such a header; remove that rule",
+                route.key()
+            );
+            spec.remark(PATH, Refused, &message);
+        }
+        None => spec.remark(
+            PATH,
+            Changed,
+            "rules are matched before the headers are removed, so no rule may match on them",
+        ),
+    }
+}

@@ -33,7 +33,7 @@ pub(crate) fn adjust(policies: &mut [Policy<'_>], documents: &[Document]) {
         };
         if let Some(other) = others.clone().find(|other| other.shares_target_with(own)) {
             let message = format!(
-                "{} has the same target. Envoy Gateway ignores the younger one, and Shardway would merge their fields; keep one",
+                "{} has the same target. Envoy Gateway uses only one of them, and Shardway would merge their fields; keep one",
                 other.document.name
             );
             policy.spec.remark("targetRefs", conflict, &message);
@@ -66,9 +66,11 @@ impl<'a> Outline<'a> {
         }: &Policy<'a>,
         documents: &[Document],
     ) -> Self {
-        // A Service inherits nothing. The time limits of a ClientTrafficPolicy share their field with those of a BackendTrafficPolicy.
+        // A Service inherits nothing, and `removeHeaders` is Additive.
+        // The time limits of a ClientTrafficPolicy share their field with those of a BackendTrafficPolicy.
         let is_own = |(kind, name): &(Kind, &str)| {
             *kind != Kind::BackendPolicy
+                && *name != "removeHeaders"
                 && !(document.kind == "ClientTrafficPolicy"
                     && (*kind, *name) == (Kind::TrafficPolicy, "timeouts"))
         };

@@ -92,6 +92,7 @@ fn read<'a>(document: &'a Document, documents: &[Document]) -> Policy<'a> {
         let message = "these rules would not apply to the TCP and TLS listeners of the target; give those a policy with clientIPs";
         spec.remark("authorization", Verdict::Refused, message);
     }
+    client_traffic::report_early_removal(&mut spec, &targets.rules(&document.namespace, documents));
     spec.report_remainder(remainders);
     spec.drop_invalid_fields();
     Policy {

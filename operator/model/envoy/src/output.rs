@@ -64,18 +64,18 @@ impl Output {
                 .map(|(_, name)| name),
         );
         fields.extend((!disabled.is_empty()).then(|| ("disable", json!(disabled))));
-        // With this type, Envoy Gateway applies the limits of both policies.
-        if policy.merge_type.as_deref() == Some("StrategicMerge") {
-            for (_, limits) in fields.extract_if(.., |(name, _)| *name == "rateLimits") {
-                let fields = json!({"strategy": "Additive", "rateLimits": limits});
-                self.drafts.push(Draft {
-                    source: policy.document.key(),
-                    kind,
-                    namespace: namespace.to_owned(),
-                    targets: targets.clone(),
-                    fields,
-                });
-            }
+        // Envoy Gateway applies the limits of both policies with this type, and no route can undo its removal of a header.
+        let adds_limits = policy.merge_type.as_deref() == Some("StrategicMerge");
+        let is_additive =
+            |name: &str| name == "removeHeaders" || name == "rateLimits" && adds_limits;
+        for (name, value) in fields.extract_if(.., |(name, _)| is_additive(name)) {
+            self.drafts.push(Draft {
+                source: policy.document.key(),
+                kind,
+                namespace: namespace.to_owned(),
+                targets: targets.clone(),
+                fields: json!({"strategy": "Additive", name: value}),
+            });
         }
         if fields.is_empty() || targets.is_empty() {
             return;

@@ -45,7 +45,7 @@ impl Targets {
                 .iter()
                 .filter(|_| is_tcp)
                 .find(is_route)
-                .and_then(only_listener)
+                .and_then(|route| only_listener(route, documents))
             {
                 item.take("group");
                 item.take("kind");
@@ -198,8 +198,8 @@ pub(crate) fn service(backend: &Value, namespace: &str) -> Option<ObjectKey> {
     Some(Kind::Service.object(backend["namespace"].as_str().unwrap_or(namespace), name))
 }
 
-/// A TCP listener has one route, so its policy can replace that of the route.
-fn only_listener(route: &Document) -> Option<Value> {
+/// The listener of a TCPRoute, if each has only the other one. Its policy can then replace that of the route.
+fn only_listener(route: &Document, documents: &[Document]) -> Option<Value> {
     let [parent] = Vec::from_iter(items(&route.object["spec"]["parentRefs"]))[..] else {
         return None;
     };
@@ -210,7 +210,16 @@ fn only_listener(route: &Document) -> Option<Value> {
         parent["kind"].as_str().unwrap_or("Gateway"),
         parent.get("sectionName")?,
     );
-    is_local.then(|| json!({"group": GATEWAY_GROUP, "kind": kind, "name": parent["name"], "sectionName": section}))
+    let others = documents
+        .iter()
+        .filter(|one| one.kind == route.kind && one.key() != route.key());
+    let is_shared = others
+        .flat_map(|one| items(&one.object["spec"]["parentRefs"]))
+        .any(|other| {
+            other["name"] == parent["name"]
+                && other.get("sectionName").is_none_or(|name| name == section)
+        });
+    (is_local && !is_shared).then(|| json!({"group": GATEWAY_GROUP, "kind": kind, "name": parent["name"], "sectionName": section}))
 }
 
 /// Completes a target. `None` if our policies cannot have it.

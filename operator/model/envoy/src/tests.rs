@@ -21,7 +21,7 @@ const OTHERS: &str = "
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: TCPRoute, metadata: {name: db}, spec: {parentRefs: [{name: inner, sectionName: db}]}}
 ---
-{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: app}, spec: {parentRefs: [{name: web}], rules: [{backendRefs: [{name: app}]}]}}
+{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: app}, spec: {parentRefs: [{name: web}], rules: [{matches: [{headers: [{name: x-inner, value: a}]}], backendRefs: [{name: app}]}]}}
 ---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: far, namespace: far},
  spec: {parentRefs: [{name: web, namespace: default}], rules: [{backendRefs: [{name: far}]}]}}
@@ -115,6 +115,8 @@ fn a_lost_restriction_closes_its_targets() {
         ("SecurityPolicy", format!("{JWT}, oidc: {{{OIDC}}}"), "jwt"),
         ("ClientTrafficPolicy", "tls: {clientValidation: {caCertificateRefs: [{name: ca}]}}".into(), "tls.clientValidation"),
         ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {set: [{name: X-Role, value: guest}]}}".into(), "headers.earlyRequestHeaders"),
+        ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {remove: [X-Inner]}}".into(), "headers.earlyRequestHeaders.remove"),
+        ("SecurityPolicy", format!("{}, oidc: {{{OIDC}, forwardAccessToken: true}}", JWT.replace("name: a,", "audiences: [payroll],")), "jwt"),
         ("EnvoyExtensionPolicy", "lua: [{inline: x}]".into(), "lua"),
     ] {
         let conversion = convert(&[(kind, GATEWAY, &fields)]);

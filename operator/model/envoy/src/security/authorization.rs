@@ -53,7 +53,13 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
 fn rule(item: &mut Spec, providers: &[&Value]) -> Value {
     item.take("name");
     let mut claims = item.each("principal.jwt.claims", |claim| {
-        claim.take("valueType");
+        if claim.take("valueType") != "StringArray" {
+            claim.remark(
+                "valueType",
+                Changed,
+                "a list or an object also matches, by its items or keys",
+            );
+        }
         json!({"name": claim.take("name"), "values": claim.take("values")})
     });
     // A token needs all scopes, but only one of the values of a claim.
@@ -71,7 +77,17 @@ fn rule(item: &mut Spec, providers: &[&Value]) -> Value {
                 .map(|provider| &provider["issuer"]),
         );
         issuers.dedup();
+        let has_other_audiences = |issuer: &Value| {
+            let mut same = providers.iter().filter(|other| other["issuer"] == *issuer);
+            let first = same.next().map(|one| &one["audiences"]);
+            same.any(|other| Some(&other["audiences"]) != first)
+        };
         match issuers[..] {
+            [issuer] if has_other_audiences(issuer) => item.remark(
+                "principal.jwt.provider",
+                Refused,
+                "another provider has its issuer; merge the two, and add the claim aud to this rule",
+            ),
             [issuer] => claims
                 .extend((providers.len() > 1).then(|| json!({"name": "iss", "values": [issuer]}))),
             _ => item.remark(

@@ -46,6 +46,12 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
             .iter()
             .any(|field| !field.value["rules"].is_null());
         let is_either_enough = are_alternatives && tokens["optional"] == true && !has_rules;
+        // The ID token of a session is always for the client.
+        let has_other_audience = |provider: &Value| {
+            let client = &login["clientID"];
+            client.is_string()
+                && !items(&provider["audiences"]).any(|one| one == client || one == "*")
+        };
         let (verdict, message) = match (checks_login, denies_claims && !reads_id_token) {
             // The requests with a session have no token, and those with a token skip the login.
             (false, false) if is_either_enough => (
@@ -56,13 +62,17 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
                 Refused,
                 "it checks another token than that of the login, but in one policy, each of the two is enough; move it to an Additive policy",
             ),
+            (true, _) if providers().any(has_other_audience) => (
+                Refused,
+                "a session needs no token for these audiences, only a login at the client; restrict its users with authorization",
+            ),
             (true, true) => (
                 Refused,
                 "a session has the claims of the ID token, which can lack those that a rule denies",
             ),
             (true, false) => (
                 Changed,
-                "after a login, headers and rules get the claims of the ID token, which usually has no scopes",
+                "after a login, headers and rules get the claims of the ID token, which usually has no scopes. Its audience is the client",
             ),
         };
         spec.remark("jwt", verdict, message);
