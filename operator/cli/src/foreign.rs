@@ -1,4 +1,4 @@
-//! Policies of other gateways whose targets Shardway serves. They restrict nothing there.
+//! Warns about policies of other gateways that target objects that Shardway serves. Shardway does not enforce them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,25 +12,31 @@ use crate::objects::{is_true, list, own_entries, text};
 use crate::query::{Id, Query};
 use crate::store::Store;
 
-/// Groups, versions, kinds and plurals of policies that can refuse requests.
+/// Groups, versions, kinds and plurals of policies that can refuse requests, and the field that they need for that.
 #[rustfmt::skip] // a table
-const RESTRICTIONS: [(&str, &str, &str, &str); 7] = [
-    ("gateway.envoyproxy.io", "v1alpha1", "SecurityPolicy",        "securitypolicies"),
-    ("gateway.envoyproxy.io", "v1alpha1", "EnvoyExtensionPolicy",  "envoyextensionpolicies"),
-    ("security.istio.io",     "v1",       "AuthorizationPolicy",   "authorizationpolicies"),
-    ("security.istio.io",     "v1",       "RequestAuthentication", "requestauthentications"),
-    ("kuadrant.io",           "v1",       "AuthPolicy",            "authpolicies"),
-    ("kuadrant.io",           "v1",       "RateLimitPolicy",       "ratelimitpolicies"),
-    ("gateway.kgateway.dev",  "v1alpha1", "TrafficPolicy",         "trafficpolicies"),
+const RESTRICTIONS: [(&str, &str, &str, &str, &str); 9] = [
+    ("gateway.envoyproxy.io", "v1alpha1", "SecurityPolicy",        "securitypolicies",       "/spec"),
+    ("gateway.envoyproxy.io", "v1alpha1", "EnvoyExtensionPolicy",  "envoyextensionpolicies", "/spec"),
+    ("gateway.envoyproxy.io", "v1alpha1", "BackendTrafficPolicy",  "backendtrafficpolicies", "/spec/rateLimit"),
+    ("gateway.envoyproxy.io", "v1alpha1", "ClientTrafficPolicy",   "clienttrafficpolicies",  CLIENT_CERTIFICATES),
+    ("security.istio.io",     "v1",       "AuthorizationPolicy",   "authorizationpolicies",  "/spec"),
+    ("security.istio.io",     "v1",       "RequestAuthentication", "requestauthentications", "/spec"),
+    ("kuadrant.io",           "v1",       "AuthPolicy",            "authpolicies",           "/spec"),
+    ("kuadrant.io",           "v1",       "RateLimitPolicy",       "ratelimitpolicies",      "/spec"),
+    ("gateway.kgateway.dev",  "v1alpha1", "TrafficPolicy",         "trafficpolicies",        "/spec"),
 ];
+const CLIENT_CERTIFICATES: &str = "/spec/tls/clientValidation";
 
 pub(crate) fn can_restrict(document: &Document) -> bool {
-    let mut all = RESTRICTIONS.iter();
-    all.any(|(group, _, kind, _)| *group == document.group && *kind == document.kind)
+    RESTRICTIONS.iter().any(|(group, _, kind, _, field)| {
+        *group == document.group
+            && *kind == document.kind
+            && document.object.pointer(field).is_some()
+    })
 }
 
 /// A warning for each served Gateway or route among `documents` that one of the `policies` targets.
-pub(crate) fn in_manifests(
+pub(crate) fn warnings_for_manifests(
     policies: &[Document],
     documents: &[Document],
     translation: &Translation,
@@ -51,7 +57,7 @@ pub(crate) fn in_manifests(
         }
     };
     let objects = documents.iter().map(|one| (one.key(), &one.object));
-    let found = unprotected(policies, objects.filter(|(key, _)| is_served(key)));
+    let found = unprotected(policies, objects, |key, _| is_served(key));
     Vec::from_iter(
         found
             .into_iter()
@@ -59,25 +65,29 @@ pub(crate) fn in_manifests(
     )
 }
 
-/// The same as messages, for what an installation serves and the user can list.
-///
-/// During a migration, both gateways serve a route. So a policy does not count if Shardway has one with the same name.
-pub(crate) async fn in_installation(store: &Store<'_>) -> anyhow::Result<Vec<String>> {
+/// A warning for each served Gateway or route that a foreign policy targets, among the objects that the user can list.
+pub(crate) async fn warnings_for_installation(store: &Store<'_>) -> anyhow::Result<Vec<String>> {
     let documents = store.documents().await?.iter();
     let mut policies = Vec::from_iter(documents.filter(|one| can_restrict(one)).cloned());
     if let Some(cluster) = store.client.cluster() {
-        let lists = RESTRICTIONS.map(async |(group, version, kind, plural)| {
+        let lists = RESTRICTIONS.map(async |(group, version, kind, plural, _)| {
             let url = format!("/apis/{group}/{version}/{plural}?");
-            // Most clusters lack these kinds.
+            // Any error counts as an empty list: most clusters lack these kinds, and the user may lack the permission.
             cluster
                 .documents(group, kind, &url)
                 .await
                 .unwrap_or_default()
         });
-        policies.extend(futures::future::join_all(lists).await.into_iter().flatten());
+        policies.extend(
+            futures::future::join_all(lists)
+                .await
+                .into_iter()
+                .flatten()
+                .filter(can_restrict),
+        );
     }
     let namespaces = BTreeSet::from_iter(policies.iter().map(|one| one.namespace.as_str()));
-    let kinds = [Kind::Gateway, Kind::SecurityPolicy].into_iter();
+    let kinds = [Kind::Gateway, Kind::SecurityPolicy, Kind::TrafficPolicy].into_iter();
     let kinds = kinds.chain(
         Kind::ALL
             .iter()
@@ -101,18 +111,18 @@ pub(crate) async fn in_installation(store: &Store<'_>) -> anyhow::Result<Vec<Str
             class["spec"]["controllerName"] == api::controller_name()
         })
     };
-    policies.retain(|policy| {
-        let converted = Id::new(Kind::SecurityPolicy.into(), &policy.namespace, &policy.name);
-        !objects.contains_key(&converted)
-    });
-    let served = objects.iter().filter(|(id, object)| {
+    let is_served = |key: &ObjectKey, object: &Value| {
         let status = &object["status"];
-        match id.is(Kind::Gateway) {
+        match Kind::of(key) == Some(Kind::Gateway) {
             true => is_ours(object) && is_true(status, types::ACCEPTED),
             false => own_entries(status).any(|entry| is_true(entry, types::ACCEPTED)),
         }
-    });
-    let found = unprotected(&policies, served.map(|(id, object)| (id.key(), object)));
+    };
+    let found = unprotected(
+        &policies,
+        objects.iter().map(|(id, object)| (id.key(), object)),
+        is_served,
+    );
     Ok(Vec::from_iter(
         found
             .into_iter()
@@ -122,29 +132,70 @@ pub(crate) async fn in_installation(store: &Store<'_>) -> anyhow::Result<Vec<Str
 
 fn unprotected<'a>(
     policies: &[Document],
-    served: impl Iterator<Item = (ObjectKey, &'a Value)>,
+    objects: impl Iterator<Item = (ObjectKey, &'a Value)>,
+    is_served: impl Fn(&ObjectKey, &Value) -> bool,
 ) -> Vec<(ObjectKey, String)> {
     let mut by_namespace = BTreeMap::<_, Vec<_>>::new();
-    for (key, object) in served {
+    for (key, object) in objects {
         by_namespace
             .entry(key.namespace.to_string())
             .or_default()
             .push((key, object));
     }
-    let found = policies.iter().flat_map(|policy| {
-        let served = by_namespace.get(&policy.namespace).into_iter().flatten();
-        served.filter(|(key, object)| targets(&policy.object["spec"], key, object)).map(|(key, _)| {
-            let message = format!(
-                "{} {} of {} does not protect it, because Shardway does not read that kind; write a SecurityPolicy of shardway.dev for it, and remove the other one",
-                policy.kind, policy.name, policy.group
-            );
+    let mut found = Vec::new();
+    for policy in policies {
+        let near = by_namespace
+            .get(&policy.namespace)
+            .map_or(&[][..], Vec::as_slice);
+        let open = near.iter().filter(|(key, object)| {
+            targets(&policy.object["spec"], key, object)
+                && is_served(key, object)
+                && !is_replaced(policy, (key, object), near)
+        });
+        let fix = match policy.group == operator_envoy::GROUP {
+            true => "convert it with `shardway migrate --from envoy-gateway`",
+            false => "write a SecurityPolicy of shardway.dev with the same name",
+        };
+        let Document {
+            kind, name, group, ..
+        } = policy;
+        found.extend(open.map(|(key, _)| {
+            let message = format!("{kind} {name} of {group} does not protect it, because Shardway does not read that kind; {fix}");
             (key.clone(), message)
-        })
-    });
-    found.collect()
+        }));
+    }
+    found
 }
 
-/// A selector with `matchExpressions` may match, so it counts.
+/// During a migration, both gateways serve a target. `migrate` keeps the name of a policy, or adds a suffix.
+fn is_replaced(
+    policy: &Document,
+    (key, object): (&ObjectKey, &Value),
+    near: &[(ObjectKey, &Value)],
+) -> bool {
+    if policy.object.pointer(CLIENT_CERTIFICATES).is_some() {
+        return object.pointer("/spec/tls/frontend").is_some();
+    }
+    near.iter().any(|(own_key, own)| {
+        let suffix = own_key.name.strip_prefix(&policy.name);
+        let spec = &own["spec"];
+        let restricts = match Kind::of(own_key) {
+            // A ClientTrafficPolicy with the same name becomes one that only removes headers.
+            Some(Kind::SecurityPolicy) => {
+                spec["removeHeaders"].is_null() || spec["strategy"] != "Additive"
+            }
+            Some(Kind::TrafficPolicy) => {
+                !spec["rateLimits"].is_null() && policy.kind != "SecurityPolicy"
+            }
+            _ => false,
+        };
+        restricts
+            && suffix.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+            && targets(spec, key, object)
+    })
+}
+
+/// Whether a policy targets the object. It ignores `matchExpressions`, so a selector can match too much.
 fn targets(spec: &Value, key: &ObjectKey, object: &Value) -> bool {
     let is_of_kind = |reference: &&Value| text(&reference["kind"]) == *key.kind;
     let has_labels = |selector: &Value| {

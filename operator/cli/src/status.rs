@@ -63,7 +63,9 @@ impl Status {
         let rollbacks =
             rollbacks.map(|one| format!("{}: {}; see `shardway rollout`", one.object, one.message));
         let policies = targets::notes(&store).await.unwrap_or_default();
-        let unprotected = foreign::in_installation(&store).await.unwrap_or_default();
+        let unprotected = foreign::warnings_for_installation(&store)
+            .await
+            .unwrap_or_default();
         let problems = Vec::from_iter(messages(true).chain(unprotected));
         Ok(Self {
             healthy: problems.is_empty(),

@@ -231,6 +231,25 @@ fn a_policy_that_restricts_less_than_it_says_is_a_warning() {
             ("private", "public"),
         ),
         (
+            foreign(target) + &own("csrf: {}").replace("name: p", "name: other"),
+            "migrate --from envoy-gateway",
+            ("name: other", "name: p"),
+        ),
+        (
+            foreign(target) + &own("strategy: Additive, removeHeaders: [a]"),
+            "does not protect it",
+            ("removeHeaders: [a]", "csrf: {}"),
+        ),
+        (
+            policy(
+                "gateway.envoyproxy.io",
+                "BackendTrafficPolicy",
+                &format!("{target}, rateLimit: {{}}"),
+            ),
+            "does not protect it",
+            ("rateLimit", "retry"),
+        ),
+        (
             own(authorizer),
             "rename the field to pathPrefix",
             ("path:", "pathPrefix:"),
@@ -278,4 +297,14 @@ fn a_policy_that_restricts_less_than_it_says_is_a_warning() {
             );
         }
     }
+}
+
+#[test]
+fn a_mistake_in_an_action_is_an_error_also_without_its_route() {
+    let filter = "---\n{apiVersion: shardway.dev/v1alpha1, kind: RouteFilter, metadata: {name: f}, spec: {actions: [{redirect: {location: '/${cookies.a}'}}]}}\n";
+    let (passes, text) = check(filter, &[]);
+    assert!(
+        !passes && text.contains("RouteFilter default/f") && text.contains("cookies.a"),
+        "{text}"
+    );
 }

@@ -103,7 +103,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
             .iter()
             .flat_map(|route| while_asleep::without_effect(index, route)),
     );
-    warnings.extend(foreign::in_manifests(
+    warnings.extend(foreign::warnings_for_manifests(
         &foreign_policies,
         &documents,
         &translation,
@@ -123,6 +123,17 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         }
         let key = document.key();
         notes.extend(notices::of(document, index, &locator).map(|message| (key.clone(), message)));
+        // The status of a route has it too, but the input can lack the routes.
+        let mistake = index
+            .route_filter(&key)
+            .and_then(|filter| match filter.filter {
+                api_snapshot::config::Filter::Actions(_) => filter.mistake.clone(),
+                _ => None,
+            });
+        findings.problems.extend(
+            mistake
+                .and_then(|text| locator.problem(key.clone(), &api::Problem::invalid(text), true)),
+        );
         let mut messages = literals::of_nginx(document);
         messages.extend(certificates.uncovered(document, index));
         messages.extend(policies::of_spec(document));

@@ -37,7 +37,7 @@ const OTHER_WORDS: &[&str] = &[
     // Kinds of cert-manager and Envoy Gateway.
     "Certificate", "ClusterIssuer", "Issuer", "Backend",
     // Policies of other gateways.
-    "AuthPolicy", "AuthorizationPolicy", "EnvoyExtensionPolicy", "RateLimitPolicy", "RequestAuthentication",
+    "AuthPolicy", "AuthorizationPolicy", "BackendTrafficPolicy", "ClientTrafficPolicy", "EnvoyExtensionPolicy", "RateLimitPolicy", "RequestAuthentication",
     // The name of a server.
     "Kestrel",
     // An error of rustls.
