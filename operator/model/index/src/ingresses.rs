@@ -10,6 +10,8 @@ use crate::Index;
 
 /// Listeners of a host: HTTP and HTTPS for its name, 15 aliases and the name with `www.`.
 const HOST_LISTENERS_MAX: usize = 34;
+/// Certificates of one listener of such a Gateway.
+pub const HOST_CERTIFICATES_MAX: usize = 17;
 
 /// What the platform permits the Gateways that stand for the hosts of Ingresses.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -150,8 +152,7 @@ impl Index {
                 .is_some_and(|value| value == "true")
             && gateway.listeners.len() <= HOST_LISTENERS_MAX
             && gateway.allowed_listeners == AllowedNamespaces::None
-            // The second one is the default certificate, while the first one cannot serve the host.
-            && tls.all(|tls| tls.certificate_refs.len() <= 2);
+            && tls.all(|tls| tls.certificate_refs.len() <= HOST_CERTIFICATES_MAX);
         has_rights.then_some(gateway)
     }
 }

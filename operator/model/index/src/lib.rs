@@ -64,7 +64,7 @@ mod tests;
 mod unread;
 
 pub use dirty::{Dirty, ServiceKey};
-pub use ingresses::HostRights;
+pub use ingresses::{HOST_CERTIFICATES_MAX, HostRights};
 pub use links::Multimap;
 pub use parent::Parent;
 pub use policies::POLICIES_MAX;

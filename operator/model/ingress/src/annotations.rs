@@ -42,7 +42,7 @@ impl<'a> Annotations<'a> {
             defaults: &config.defaults,
             findings,
             options,
-            refusal_status: if options.is_exact() { 503 } else { 500 },
+            refusal_status: if options.mimics_nginx() { 503 } else { 500 },
             refused: Scope::Nothing,
         };
         let all = &ingress.metadata["annotations"];
@@ -59,25 +59,24 @@ impl<'a> Annotations<'a> {
             annotations.refused = Scope::Host;
         }
         let all = all.as_object().into_iter().flatten();
-        let mut own = all
+        let own = all
             .clone()
             .filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?, value.as_str()?)));
-        // The platform has forbidden the word, so the owner of the Ingress cannot accept the loss.
-        if let Some((name, word)) = own.find_map(|(name, text)| {
-            Some((
-                name,
-                config
-                    .forbidden_words
-                    .iter()
-                    .find(|word| text.contains(*word))?,
-            ))
-        }) {
-            annotations.refusal_status = if options.is_exact() { 404 } else { 500 };
+        // The platform has forbidden it, so the owner of the Ingress cannot accept the loss.
+        if let Some((name, cause)) = own
+            .clone()
+            .find_map(|(name, text)| Some((name, forbidden(name, text, config, options)?)))
+        {
+            annotations.refusal_status = if options.mimics_nginx() { 404 } else { 500 };
             let message = format!(
-                "annotation-value-word-blocklist of the ConfigMap forbids {word:?}; remove it. No annotation has an effect, and the paths answer {}",
+                "{cause}; remove it. No annotation has an effect, and the paths answer {}",
                 annotations.refusal_status
             );
             annotations.report(name, Verdict::Refused, &message);
+            // A canary must not take the paths of its main Ingress.
+            annotations
+                .own
+                .extend(own.filter(|(name, _)| *name == "canary"));
             annotations.refused = annotations.refused.max(Scope::Paths);
             return annotations;
         }
@@ -86,7 +85,7 @@ impl<'a> Annotations<'a> {
                 Some(name)
                     if name.ends_with("-snippet")
                         && config.forbids_snippets
-                        && options.is_exact() =>
+                        && options.mimics_nginx() =>
                 {
                     annotations.report(name, Verdict::Omitted, "it has no effect, as in ingress-nginx: the ConfigMap has allow-snippet-annotations: false");
                 }
@@ -133,7 +132,7 @@ impl<'a> Annotations<'a> {
             Support::Missing => self.lose(name, note),
             Support::Unneeded => self.report(name, Verdict::Ignored, note),
             Support::Changed => {
-                let exact = catalogue::exact_note(name).filter(|_| self.options.is_exact());
+                let exact = catalogue::exact_note(name).filter(|_| self.options.mimics_nginx());
                 self.report(name, Verdict::Changed, exact.unwrap_or(note));
             }
             Support::Equal => self.report(name, Verdict::Equal, note),
@@ -223,17 +222,17 @@ impl<'a> Annotations<'a> {
     }
 
     /// As [`Annotations::value`], for an annotation that only format level 4 can express.
-    pub(crate) fn value_at_level_4<T>(
+    pub(crate) fn value_with_actions<T>(
         &mut self,
         name: &str,
         parse: impl Fn(&str) -> Parsed<T>,
     ) -> Option<T> {
         let value = self.value(name, parse)?;
-        self.require_level_4(name).then_some(value)
+        self.require_actions(name).then_some(value)
     }
 
     /// Loses the annotation below format level 4. Returns whether it applies.
-    pub(crate) fn require_level_4(&mut self, name: &str) -> bool {
+    pub(crate) fn require_actions(&mut self, name: &str) -> bool {
         if self.options.level < Level::ACTIONS {
             self.lose(name, &format!("it {NEEDS_LEVEL}"));
         }
@@ -280,4 +279,22 @@ pub(crate) fn lose(
     let (finding, refused) = finding_for_loss(&ingress.key, ingress.metadata, name, scope, cause);
     findings.insert(finding);
     refused
+}
+
+/// Why ingress-nginx skips the whole Ingress that has this annotation.
+fn forbidden(name: &str, text: &str, config: &Config, options: &Options) -> Option<String> {
+    if let Some(word) = config
+        .forbidden_words
+        .iter()
+        .find(|word| text.contains(*word))
+    {
+        return Some(format!(
+            "annotation-value-word-blocklist of the ConfigMap forbids {word:?}"
+        ));
+    }
+    let is_too_risky = config.forbids_snippets && !config.accepts_critical_risk;
+    (name.ends_with("-snippet") && is_too_risky && options.mimics_nginx()).then(|| {
+        "allow-snippet-annotations and annotations-risk-level of the ConfigMap forbid snippets"
+            .into()
+    })
 }

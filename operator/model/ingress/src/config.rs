@@ -83,6 +83,8 @@ pub(crate) struct Config {
     /// An Ingress with one of them in an annotation is refused.
     pub(crate) forbidden_words: Vec<String>,
     pub(crate) forbids_snippets: bool,
+    /// Whether a forbidden snippet is only dropped. Otherwise, ingress-nginx skips its Ingress.
+    pub(crate) accepts_critical_risk: bool,
     /// The names that `custom-headers` can set.
     pub(crate) allowed_headers: Vec<String>,
     /// The status of a request above a limit, if the ConfigMap sets one.
@@ -139,7 +141,7 @@ impl Config {
         let mut http = keys.http_block(trusts_scheme);
         let mut server = keys.snippet("server-snippet", Block::Server, &http.variables);
         let location_text = keys.unread.get("location-snippet").cloned();
-        let mut location = keys.snippet("location-snippet", Block::Location, &server.variables);
+        let mut location = keys.snippet("location-snippet", Block::PathLocation, &server.variables);
         server.variables.reserve(&location_text.unwrap_or_default());
         let hidden = keys.setting("hide-headers", |text| values::list(text, values::token));
         http.response.extend(
@@ -175,6 +177,10 @@ impl Config {
             compression: Compression::read(&mut keys),
             forbidden_words: keys.list("annotation-value-word-blocklist"),
             forbids_snippets: keys.forbids_snippets(),
+            accepts_critical_risk: keys
+                .unread
+                .get("annotations-risk-level")
+                .is_some_and(|level| level.eq_ignore_ascii_case("critical")),
             allowed_headers: keys.list("global-allowed-response-headers"),
             limit_status: keys.limit_status(),
             client_policy: keys.client_policy(trusts_scheme, has_real_ip, has_proxy_protocol),
@@ -240,6 +246,7 @@ impl Keys<'_> {
         if snippet.reply.is_some()
             || snippet.user_header.is_some()
             || snippet.server_name.is_some()
+            || snippet.access.lists() != (None, None)
             || !snippet.rewrites.is_empty()
             || snippet
                 .request
@@ -251,7 +258,7 @@ impl Keys<'_> {
                 .chain(&snippet.response)
                 .any(|line| line.of_authorizer().next().is_some())
         {
-            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, a rewrite with break, $remote_user, auth_request_set, proxy_ssl_name or input headers");
+            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, a rewrite with break, $remote_user, auth_request_set, proxy_ssl_name, allow, deny or input headers");
         }
         if snippet.needs_actions() {
             self.needs_actions(key);

@@ -1,7 +1,9 @@
 //! Groups Ingresses by their hosts, and decides what belongs to a whole host.
 
 mod authorizer;
+mod canaries;
 mod locations;
+mod order;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +21,8 @@ use crate::pattern::Pattern;
 use crate::settings::{Annotated, ClientValidation};
 use crate::snippet::Snippet;
 
-const OTHER_CERTIFICATES_MAX: usize = 15;
+/// Beside the listed one and the default certificate.
+const OTHER_CERTIFICATES_MAX: usize = operator_index::HOST_CERTIFICATES_MAX - 2;
 
 /// A request with which two gateways can be compared.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,7 +89,7 @@ pub(crate) fn gather<'a>(
             .into_iter()
             .partition(|one| one.canary.is_some());
         if mains.is_empty() {
-            locations::attach_canaries(name, options, &mut [], &canaries, findings);
+            canaries::attach(name, options, &mut [], &canaries, findings);
             continue;
         }
         // ingress-nginx lends the certificate of a wildcard too (`certificate.lua`).
@@ -109,7 +112,12 @@ pub(crate) fn gather<'a>(
             || host.ingresses.iter().any(|one| one.refused == Scope::Host);
         host.locations = match is_refused {
             true => locations::of_refused_host(&host),
-            false => locations::of_host(&host, config, &canaries, findings),
+            false => {
+                let mut all = locations::of_host(&host, config, findings);
+                canaries::attach(name, options, &mut all, &canaries, findings);
+                order::sort(&mut all);
+                all
+            }
         };
         host.decide_passthrough(config, findings);
         host.decide_grpc_route();
@@ -280,6 +288,13 @@ impl<'a> Host<'a> {
         self.options.level >= Level::ACTIONS
     }
 
+    /// Whether backends trust the headers `ssl-client-*`. ingress-nginx also sets them if it verifies no certificate.
+    pub(crate) fn has_certificate_headers(&self) -> bool {
+        self.ingresses
+            .iter()
+            .any(|one| one.host.has_client_authority)
+    }
+
     /// Whether shards set the request headers of ingress-nginx.
     pub(crate) fn has_nginx_headers(&self) -> bool {
         self.options.level >= Level::NGINX_HEADERS
@@ -367,7 +382,7 @@ impl<'a> Host<'a> {
             !location.is_challenge()
                 && !location
                     .block
-                    .is_some_and(|block| config.server.contains(block))
+                    .is_some_and(|block| config.server.owns_location(block))
         });
         self.is_passthrough = own.next().is_some_and(is_plain)
             && own.next().is_none()

@@ -86,7 +86,7 @@ pub struct Options {
 
 impl Options {
     /// [`Options::is_exact`] needs format level 4.
-    fn is_exact(&self) -> bool {
+    fn mimics_nginx(&self) -> bool {
         self.is_exact && self.level >= Level::ACTIONS
     }
 }

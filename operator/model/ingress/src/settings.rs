@@ -79,6 +79,7 @@ pub(crate) struct HostSettings {
     pub(crate) redirects_www: bool,
     pub(crate) is_passthrough: bool,
     pub(crate) snippet: Option<Snippet>,
+    pub(crate) has_client_authority: bool,
     pub(crate) client_validation: Option<ClientValidation>,
     pub(crate) forwards_certificate: bool,
 }
@@ -157,7 +158,7 @@ impl PathSettings {
         let snippet = snippet(
             annotations,
             "configuration-snippet",
-            Block::Location,
+            Block::PathLocation,
             variables,
         );
         let mut snippet = snippet.unwrap_or_else(|| Snippet::new(variables));
@@ -178,7 +179,7 @@ impl PathSettings {
         edits::of_session(annotations, &session_persistence, &mut snippet);
         edits::custom_headers(annotations, around, &mut snippet);
         let security = Security::read(annotations, &snippet, around);
-        if options.is_exact()
+        if options.mimics_nginx()
             && security
                 .password_secret
                 .as_ref()
@@ -246,6 +247,7 @@ impl HostSettings {
                 Block::Server,
                 &config.server.variables,
             ),
+            has_client_authority: annotations.has("auth-tls-secret"),
             client_validation: ClientValidation::read(annotations, options),
             forwards_certificate: annotations.is_true("auth-tls-pass-certificate-to-upstream"),
         }
@@ -292,7 +294,7 @@ fn snippet(
         annotations.report(name, Verdict::Changed, &message);
     }
     if snippet.needs_actions() {
-        annotations.require_level_4(name);
+        annotations.require_actions(name);
     }
     Some(snippet)
 }
@@ -308,7 +310,8 @@ fn redirect(
     // ingress-nginx accepts 308 only for a permanent redirect.
     let status = status.filter(|status| *status != 308 || default_status == 301);
     let status = status.unwrap_or(default_status);
-    let is_absolute = annotations.options.is_exact() && !annotations.is_true("relative-redirects");
+    let is_absolute =
+        annotations.options.mimics_nginx() && !annotations.is_true("relative-redirects");
     let parse = |target: &str| match Reply::redirect(status, target) {
         Ok(_) if is_absolute && target.starts_with('/') => {
             Ok((format!("${{scheme}}://${{http_host}}{target}"), true))
@@ -318,7 +321,7 @@ fn redirect(
         Err(error) => Err(error),
     };
     if let Some((target, needs_action)) = annotations.value(name, parse)
-        && (!needs_action || annotations.require_level_4(name))
+        && (!needs_action || annotations.require_actions(name))
         && let Err(error) = snippet.add_return(&[&status.to_string(), &target], None)
     {
         annotations.lose(name, &error);
@@ -360,7 +363,7 @@ fn upstream_host(annotations: &mut Annotations<'_>, snippet: &mut Snippet) -> Op
         .filter(|text| !values::is_own_host(text))?;
     let hostname = values::object_name(&text).ok();
     if hostname.is_none() {
-        snippet.host = annotations.value_at_level_4(NAME, |text| {
+        snippet.host = annotations.value_with_actions(NAME, |text| {
             let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:$[]{}".contains(&byte);
             snippet.variables.expand_to_one(&values::checked(
                 text,

@@ -192,11 +192,13 @@ fn an_invalid_restriction_keeps_its_path_from_other_rules() {
         json!({"configuration-snippet": "if ($http_x_role ~ (?<=a)b) { return 403; }"}),
         json!({"configuration-snippet": "if (-f /etc/closed) { return 403; }"}),
         json!({"configuration-snippet": "access_by_lua_block { ngx.exit(403) }"}),
+        json!({"configuration-snippet": "deny 10.0.0.1;", "allowlist-source-range": "10.0.0.0/8"}),
+        json!({"auth-url": "http://login.a.svc/", "satisfy": "any", "configuration-snippet": "auth_request_set $t $upstream_http_authorization; proxy_set_header X-T $t;"}),
         json!({"satisfy": "Any"}),
         json!({"limit-rps": 5}),
         json!({"limit-rps": "4000000000"}),
         json!({"rewrite-target": "/public?x=$unknown"}),
-        json!({"configuration-snippet": "allow 10.0.0.0/8; deny all;"}),
+        json!({"configuration-snippet": "allow 10.0.0.0/8; deny 10.1.0.0/16;"}),
         json!({"configuration-snippet": "add_header A \"b\\r\\nC: d\";"}),
         json!({"configuration-snippet": "} location /x { return 200;"}),
     ] {
@@ -639,4 +641,53 @@ fn a_location_with_proxy_pass_gets_no_grant_and_no_annotation_of_the_paths() {
     ] {
         assert_eq!(converted(refused).served(), "other", "{refused}");
     }
+}
+
+#[test]
+fn a_forbidden_annotation_opens_no_path_and_takes_none_from_a_main_ingress() {
+    let served = |data: Value, documents: &[Document]| {
+        let options = Options {
+            is_exact: true,
+            ..Options::default()
+        };
+        convert(documents, Some(&config_map(&data)), &options).served()
+    };
+    let closed = [ingress(
+        "a/app",
+        "a.test/",
+        &json!({"configuration-snippet": "deny all;"}),
+    )];
+    assert_eq!(
+        served(json!({"allow-snippet-annotations": "false"}), &closed),
+        ""
+    );
+    let canary = json!({"canary": "true", "canary-by-header": "evil"});
+    let both = [
+        ingress("a/beta", "a.test/", &canary),
+        ingress("a/main", "a.test/", &json!({})),
+    ];
+    assert_eq!(
+        served(json!({"annotation-value-word-blocklist": "evil"}), &both),
+        "main"
+    );
+}
+
+#[test]
+fn a_client_cannot_describe_a_certificate_or_name_the_host_for_an_authorizer() {
+    let annotations = json!({"auth-tls-secret": "a/ca", "auth-tls-verify-client": "off", "auth-url": "http://login.a.svc/"});
+    let trusting = config_map(&json!({"use-forwarded-headers": "true"}));
+    let conversion = check_with(
+        &[ingress("a/app", "a.test/", &annotations)],
+        Some(&trusting),
+        false,
+    );
+    assert_eq!(
+        conversion.specs("ClientPolicy")[0]["ingressNginx"]["clientCertificate"],
+        "Names"
+    );
+    let set = &conversion.specs("SecurityPolicy")[0]["extAuth"]["setHeaders"];
+    assert_eq!(
+        set[1],
+        json!({"name": "x-forwarded-host", "value": "${authority}"})
+    );
 }

@@ -396,7 +396,7 @@ fn passwords_are_read_as_editors_save_them_and_no_message_shows_them() {
     );
     world.assert_status(Kind::SecurityPolicy, "Programmed True");
 
-    let slow = BCRYPT.replace("$05$", "$13$");
+    let slow = BCRYPT.replace("$05$", "$15$");
     world.apply(&secret(&format!(
         r#"{{.htpasswd: "bob:hunter2\nann:{BCRYPT}\ncy:{slow}\ndi:$6$rounds=999999$a$b"}}"#
     )));

@@ -110,7 +110,7 @@ fn behind_ingress(host: &Host<'_>, authorizer: &Authorizer) -> Option<Authorizer
     let is_plain = forward.rewrite.is_none()
         && !settings.security.restricts()
         && settings.upstream_host.is_none()
-        && location.rewrite.is_none()
+        && location.rewrite_snippet.is_none()
         && !settings.snippet.changes_requests()
         && matches!(authorizer.port, None | Some(80 | 443));
     let service = Kind::Service.object(location.source.namespace(), &forward.backend.service);

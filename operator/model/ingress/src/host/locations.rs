@@ -1,12 +1,10 @@
-//! The locations that ingress-nginx writes for a host, in the order in which nginx tries them.
+//! The locations that ingress-nginx writes for a host.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
 use super::Host;
-use crate::Options;
 use crate::annotations::lose;
 use crate::catalogue::Scope;
 use crate::config::Config;
@@ -28,7 +26,7 @@ pub(crate) struct Location<'a> {
     /// The block of a snippet that defines it.
     pub(crate) block: Option<&'a Snippet>,
     /// `rewrite-target`, if it needs an action.
-    pub(crate) rewrite: Option<Box<Snippet>>,
+    pub(crate) rewrite_snippet: Option<Box<Snippet>>,
     /// Whether a GRPCRoute serves it, if it forwards.
     pub(crate) has_grpc_route: bool,
 }
@@ -56,7 +54,7 @@ impl<'a> Location<'a> {
             pattern: Pattern::root(),
             target: Target::Refusal(500),
             block: None,
-            rewrite: None,
+            rewrite_snippet: None,
             has_grpc_route: false,
         }
     }
@@ -68,7 +66,7 @@ impl<'a> Location<'a> {
             pattern,
             target: Target::Reply(reply),
             block: None,
-            rewrite: None,
+            rewrite_snippet: None,
             has_grpc_route: false,
         }
     }
@@ -91,7 +89,7 @@ impl<'a> Location<'a> {
         match self.path {
             Some(_) => [&self.source.paths.snippet, &config.location]
                 .into_iter()
-                .chain(self.rewrite.as_deref())
+                .chain(self.rewrite_snippet.as_deref())
                 .collect(),
             None => Vec::from_iter(self.block),
         }
@@ -125,7 +123,6 @@ impl<'a> Location<'a> {
 pub(super) fn of_host<'a>(
     host: &Host<'a>,
     config: &'a Config,
-    canaries: &[&'a Annotated<'a>],
     findings: &mut Findings,
 ) -> Vec<Location<'a>> {
     let snippets = [(host.owner(), &config.server)]
@@ -164,10 +161,7 @@ pub(super) fn of_host<'a>(
     );
     remove_duplicates(&mut locations, findings);
     locations.extend(implicit_root(host, config, &locations));
-    attach_canaries(host.name, host.options, &mut locations, canaries, findings);
     locations.extend(slash_redirects(&locations));
-    let first = before_expressions(&locations);
-    locations.sort_by_cached_key(|one| Reverse((first.contains(&one.pattern), sort_key(one))));
     locations
 }
 
@@ -305,7 +299,7 @@ fn of_path<'a>(
         (Ok(pattern), backend) => match (&source.paths.reply, backend) {
             (Some(reply), _) => (pattern, Target::Reply(reply.clone())),
             (None, Ok(backend))
-                if host.options.is_exact()
+                if host.options.mimics_nginx()
                     && is_missing(backend)
                     && source.paths.default_backend.is_none() =>
             {
@@ -316,7 +310,7 @@ fn of_path<'a>(
                 report(Verdict::Omitted, &message);
                 (pattern, Target::Reply(Reply::text(503, None)))
             }
-            (None, Err(error)) if host.options.is_exact() && path.has_resource => {
+            (None, Err(error)) if host.options.mimics_nginx() && path.has_resource => {
                 report(Verdict::Omitted, &format!("{error}. The path answers 404"));
                 (pattern, Target::Reply(Reply::text(404, None)))
             }
@@ -343,12 +337,12 @@ fn of_path<'a>(
         pattern,
         target,
         block: None,
-        rewrite,
+        rewrite_snippet: rewrite,
         has_grpc_route: false,
     })
 }
 
-/// Also returns [`Location::rewrite`].
+/// Also returns [`Location::rewrite_snippet`].
 fn forward<'a>(
     host: &Host<'_>,
     (source, path): (&Annotated<'_>, &Path),
@@ -378,7 +372,7 @@ fn forward<'a>(
             match snippet.add_rewrite(
                 [&format!("(?i)^{}", path.text), target],
                 &["break"],
-                Block::Location,
+                Block::PathLocation,
                 None,
             ) {
                 Ok(()) if simple.is_some() && snippet.rewrites.is_empty() => {
@@ -420,62 +414,6 @@ fn remove_duplicates(locations: &mut Vec<Location<'_>>, findings: &mut Findings)
     });
 }
 
-pub(super) fn attach_canaries<'a>(
-    host: &str,
-    options: &Options,
-    locations: &mut [Location<'a>],
-    canaries: &[&'a Annotated<'a>],
-    findings: &mut Findings,
-) {
-    for canary in canaries {
-        let mut report = |field: &str, verdict, message: &str| {
-            findings.insert(canary.ingress.finding(field, verdict, message))
-        };
-        if canary.paths.security.restricts() {
-            report(
-                "canary",
-                Verdict::Changed,
-                "as in ingress-nginx, only the restrictions of the main Ingress apply",
-            );
-        }
-        let default_backend = canary
-            .ingress
-            .default_backend
-            .iter()
-            .filter(|_| host.is_empty());
-        for path in canary.ingress.hosts[host].iter().chain(default_backend) {
-            let is_same = |main: &Path| main.text == path.text && main.type_ == path.type_;
-            let main = locations
-                .iter_mut()
-                .find(|location| location.path.is_some_and(is_same));
-            let cause = match (main.map(|main| &mut main.target), &path.backend) {
-                (_, Err(error)) => error,
-                _ if canary.refused != Scope::Nothing => "an annotation is refused",
-                (_, Ok(backend)) if options.has_all_services && !backend.is_known => {
-                    "its Service does not exist, or lacks the port"
-                }
-                (
-                    Some(Target::Forward(Forward {
-                        canary: free @ None,
-                        ..
-                    })),
-                    Ok(backend),
-                ) => {
-                    *free = Some((canary, backend));
-                    continue;
-                }
-                (Some(Target::Forward(_)), _) => "the path has an older canary",
-                _ => "no main Ingress forwards this host, path and pathType",
-            };
-            report(
-                &path.field,
-                Verdict::Omitted,
-                &format!("the canary gets no requests: {cause}"),
-            );
-        }
-    }
-}
-
 /// nginx redirects `/a` to the location `/a/`, unless `/a` has its own location.
 fn slash_redirects<'a>(locations: &[Location<'a>]) -> Vec<Location<'a>> {
     let mut redirects = BTreeMap::new();
@@ -498,52 +436,4 @@ fn slash_redirects<'a>(locations: &[Location<'a>]) -> Vec<Location<'a>> {
         }
     }
     redirects.into_values().collect()
-}
-
-/// The locations with `^~` that can come first. Below a longer prefix, nginx tries the expressions again, which no order can express:
-/// the location then comes first only if it refuses requests that an expression would forward.
-fn before_expressions(locations: &[Location<'_>]) -> Vec<Pattern> {
-    let is_expression = |one: &&Location<'_>| matches!(one.pattern, Pattern::Expression { .. });
-    let mut expressions = locations.iter().filter(is_expression);
-    let can_forward = expressions.any(|one| matches!(one.target, Target::Upstream(_)));
-    let marked = locations
-        .iter()
-        .filter(|one| one.block.is_some_and(|block| block.precedes_expressions));
-    let first = marked.filter(|own| {
-        let start = own.pattern.literal();
-        let mut others = locations
-            .iter()
-            .filter(|one| !is_expression(one) && one.pattern != own.pattern);
-        !others.any(|one| one.pattern.literal().starts_with(start))
-            || can_forward && matches!(own.target, Target::Reply(_))
-    });
-    first.map(|one| one.pattern.clone()).collect()
-}
-
-/// Groups of locations, from the lowest precedence to the highest.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Tier {
-    Root,
-    IngressExpression,
-    /// On a host with expressions, the prefixes of a snippet would lose in nginx. Here they win, because most of them deny access.
-    Literal,
-    SnippetExpression,
-}
-
-/// The location with the greater key wins. The sort is stable, so the expressions of a snippet keep their order.
-///
-/// ingress-nginx sorts the paths before it adds the slash of a Prefix, so that slash does not count in an expression.
-fn sort_key(location: &Location<'_>) -> (Tier, usize, String) {
-    match (&location.pattern, location.path) {
-        (Pattern::Expression { .. }, None) => (Tier::SnippetExpression, 0, String::new()),
-        (Pattern::Expression { .. }, Some(path)) => {
-            (Tier::IngressExpression, path.text.len(), path.text.clone())
-        }
-        (Pattern::Segments(path), _) if path == "/" => (Tier::Root, 0, String::new()),
-        // Its location in nginx ends with a slash.
-        (Pattern::Segments(path), _) => (Tier::Literal, path.len() + 1, String::new()),
-        (Pattern::Exact(path) | Pattern::Start(path), _) => {
-            (Tier::Literal, path.len(), path.clone())
-        }
-    }
 }

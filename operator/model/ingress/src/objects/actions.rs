@@ -35,10 +35,10 @@ pub(super) struct Actions<'a> {
 
 struct Action {
     guard: Guard,
-    is_early: bool,
+    is_before_policies: bool,
     /// The headers that it changes.
     names: BTreeSet<String>,
-    is_final: bool,
+    has_answer: bool,
     fields: Value,
 }
 
@@ -86,10 +86,10 @@ impl<'a> Actions<'a> {
     }
 
     /// Changes a header of the requests of `guard`, or of their responses.
-    pub(super) fn add_line(&mut self, guard: &Guard, line: &HeaderLine, is_early: bool) {
+    pub(super) fn add_line(&mut self, guard: &Guard, line: &HeaderLine, is_before_policies: bool) {
         let field = match line.source {
             Source::Input | Source::Proxy => "requestHeaders",
-            _ if line.is_for_errors() => "responseHeaders",
+            _ if line.applies_to_all_statuses() => "responseHeaders",
             _ => "successHeaders",
         };
         for (own, text) in &line.value.0 {
@@ -105,7 +105,7 @@ impl<'a> Actions<'a> {
                 _ => ("set", header),
             };
             push(
-                &mut self.open(&guard, is_early, Some(&line.name))[field][list],
+                &mut self.last_or_new(&guard, is_before_policies, Some(&line.name))[field][list],
                 item,
             );
         }
@@ -130,16 +130,16 @@ impl<'a> Actions<'a> {
                 json!({"statusCode": status, "body": {"inline": body}}),
             ),
         };
-        self.open(guard, true, None)[field] = value;
+        self.last_or_new(guard, true, None)[field] = value;
         if let Some(last) = self.all.last_mut() {
-            last.is_final = true;
+            last.has_answer = true;
         }
     }
 
     pub(super) fn add_rewrite(&mut self, guard: &Guard, NewTarget { path, query }: &NewTarget) {
         let [path, query] = [Some(path), query.as_ref()]
             .map(|text| text.map(|text| self.place.template(text, guard)));
-        let rewrite = &mut self.open(guard, false, None)["rewrite"];
+        let rewrite = &mut self.last_or_new(guard, false, None)["rewrite"];
         (rewrite["path"], rewrite["query"]) = (
             json!(path.map(|path| if path.is_empty() { "/".into() } else { path })),
             json!(query),
@@ -148,14 +148,15 @@ impl<'a> Actions<'a> {
 
     pub(super) fn set_host(&mut self, host: &Text) {
         let all = Guard::default();
-        self.open(&all, false, None)["rewrite"]["host"] = json!(self.place.template(host, &all));
+        self.last_or_new(&all, false, None)["rewrite"]["host"] =
+            json!(self.place.template(host, &all));
     }
 
     pub(super) fn add_replacement(&mut self, replacement: &Replacement) {
         let all = Guard::default();
         let spec = replacement.spec(&self.place.template(&replacement.value, &all));
         push(
-            &mut self.open(&all, false, Some(replacement.name))["replaceInResponse"],
+            &mut self.last_or_new(&all, false, Some(replacement.name))["replaceInResponse"],
             spec,
         );
     }
@@ -164,7 +165,7 @@ impl<'a> Actions<'a> {
     pub(super) fn set_forwarded_host(&mut self) {
         let (guard, host) = forwarded_host("([^ ,]+).*");
         let host = self.place.template(&host, &guard);
-        let fields = self.open(&guard, false, Some("x-forwarded-host"));
+        let fields = self.last_or_new(&guard, false, Some("x-forwarded-host"));
         fields["rewrite"]["host"] = json!(host);
         push(
             &mut fields["requestHeaders"]["set"],
@@ -179,7 +180,7 @@ impl<'a> Actions<'a> {
             self.place.template(&host, &guard),
             Variable::Target
         );
-        self.open(&guard, true, None)["redirect"] =
+        self.last_or_new(&guard, true, None)["redirect"] =
             json!({"statusCode": status, "location": location});
     }
 
@@ -187,18 +188,18 @@ impl<'a> Actions<'a> {
     pub(super) fn redirect_by_scheme(&mut self, scheme: &str, host: &str, status: u32) {
         let test = Test::new(Piece::Request(Variable::Scheme).into(), scheme.into(), 0);
         let location = format!("https://{host}{}", Variable::Target);
-        self.open(&Guard(vec![(test, true)]), true, None)["redirect"] =
+        self.last_or_new(&Guard(vec![(test, true)]), true, None)["redirect"] =
             json!({"statusCode": status, "location": location});
     }
 
     /// The spec of the RouteFilter. `None` without actions.
     pub(super) fn finish(self) -> Option<Value> {
         let place = self.place;
-        let actions = self.all.into_iter().map(|Action { guard, is_early, mut fields, .. }| {
+        let actions = self.all.into_iter().map(|Action { guard, is_before_policies, mut fields, .. }| {
             let conditions = guard.0.iter().map(|(test, holds)| {
                 json!({"value": place.template(&test.value, &guard), "pattern": test.pattern, "negate": (!holds).then_some(true)})
             });
-            (fields["when"], fields["beforePolicies"]) = (conditions.collect(), json!(is_early.then_some(true)));
+            (fields["when"], fields["beforePolicies"]) = (conditions.collect(), json!(is_before_policies.then_some(true)));
             fields
         });
         Some(Vec::from_iter(actions))
@@ -206,19 +207,25 @@ impl<'a> Actions<'a> {
             .map(|all| json!({"actions": all}))
     }
 
-    /// The fields of an action that can take one more change.
-    fn open(&mut self, guard: &Guard, is_early: bool, name: Option<&str>) -> &mut Value {
+    /// The fields of the last action if it has this guard and room for the change; otherwise, those of a new action.
+    fn last_or_new(
+        &mut self,
+        guard: &Guard,
+        is_before_policies: bool,
+        name: Option<&str>,
+    ) -> &mut Value {
         let has_room = self.all.last().is_some_and(|last| {
-            (&last.guard, last.is_early, last.is_final) == (guard, is_early, false)
+            (&last.guard, last.is_before_policies, last.has_answer)
+                == (guard, is_before_policies, false)
                 && name
                     .is_none_or(|name| !last.names.contains(name) && last.names.len() < HEADERS_MAX)
         });
         if !has_room {
             self.all.push(Action {
                 guard: guard.clone(),
-                is_early,
+                is_before_policies,
                 names: BTreeSet::new(),
-                is_final: false,
+                has_answer: false,
                 fields: json!({}),
             });
         }

@@ -19,11 +19,11 @@ pub(super) struct Blocks<'a> {
 impl Blocks<'_> {
     /// Adds the answers and the headers of responses. Returns the changes that need no action.
     ///
-    /// `are_all_early` leaves no action for the time after the policies.
+    /// With `all_before_policies`, each action runs before the policies, and lines with headers of the authorizer are dropped.
     pub(super) fn add_responses(
         &self,
         actions: &mut Actions<'_>,
-        are_all_early: bool,
+        all_before_policies: bool,
     ) -> Parsed<HeaderChanges> {
         let mut constant = HeaderChanges::default();
         if !self.can_have_actions {
@@ -35,7 +35,7 @@ impl Blocks<'_> {
         let mut has_answers = false;
         for snippet in [&self.http].into_iter().chain(&self.server) {
             for answer in &snippet.answers {
-                let own = snippet.branches[..answer.branches]
+                let own = snippet.branches[..answer.branches_so_far]
                     .last()
                     .filter(|_| answer.is_in_branch);
                 for line in self.lines(false, own.map_or(&[], |branch| &branch.response)) {
@@ -50,7 +50,7 @@ impl Blocks<'_> {
             let before = branches.len();
             branches.extend(&snippet.branches);
             for answer in &snippet.answers {
-                let entered = &branches[..before + answer.branches];
+                let entered = &branches[..before + answer.branches_so_far];
                 let cases = match entered.last().filter(|_| answer.is_in_branch) {
                     Some(own) => vec![(answer.guard.clone(), &own.response[..])],
                     None => by_last_branch(&answer.guard, entered)?,
@@ -71,8 +71,9 @@ impl Blocks<'_> {
         for (guard, own) in by_last_branch(&Guard::default(), &branches)? {
             for line in self.lines(true, own) {
                 let is_second_cookie = line.name == "set-cookie" && constant.contains(&line.name);
-                let is_plain =
-                    line.is_for_errors() && line.value.constant().is_some() && !is_second_cookie;
+                let is_plain = line.applies_to_all_statuses()
+                    && line.value.constant().is_some()
+                    && !is_second_cookie;
                 if is_plain
                     && !has_answers
                     && guard.0.is_empty()
@@ -83,9 +84,13 @@ impl Blocks<'_> {
                 }
                 in_actions.insert(&line.name);
                 match line.of_authorizer().next() {
-                    Some(_) if are_all_early => {}
+                    Some(_) if all_before_policies => {}
                     Some(_) => actions.add_line(&guard, line, false),
-                    None => actions.add_line(&guard, line, are_all_early || line.is_for_errors()),
+                    None => actions.add_line(
+                        &guard,
+                        line,
+                        all_before_policies || line.applies_to_all_statuses(),
+                    ),
                 }
             }
         }
@@ -170,7 +175,7 @@ fn by_last_branch<'b>(
     requests: &Guard,
     branches: &[&'b Branch],
 ) -> Parsed<Vec<(Guard, &'b [HeaderLine])>> {
-    let open = branches.iter().filter(|branch| !branch.is_final);
+    let open = branches.iter().filter(|branch| !branch.always_answers);
     let open = Vec::from_iter(open.skip_while(|branch| branch.response.is_empty()));
     let (mut cases, mut rest) = (Vec::new(), Cases(vec![(requests.clone(), ())]));
     for branch in open.into_iter().rev() {

@@ -91,9 +91,11 @@ pub(super) fn add_client_policy(
     }
     if host.has_nginx_headers() {
         fields["ingressNginx"] = config.request_headers.clone();
-        fields["ingressNginx"]["keepRequestID"] = json!(host.options.is_exact().then_some(true));
+        fields["ingressNginx"]["keepRequestID"] =
+            json!(host.options.mimics_nginx().then_some(true));
         let detail = if forwards_leaf { "Leaf" } else { "Names" };
-        fields["ingressNginx"]["clientCertificate"] = json!(host.client_validation.map(|_| detail));
+        fields["ingressNginx"]["clientCertificate"] =
+            json!(host.has_certificate_headers().then_some(detail));
     }
     fields["targetRefs"] = target_refs(Kind::Gateway, gateway);
     output.add_in(

@@ -79,8 +79,7 @@ impl<'a> Routes<'a> {
                 names.extend(self.add_routes(kind, &suffix, port, rules, output));
             }
             if requires_https {
-                let filters =
-                    writer.snippet_filters(Purpose::HttpsRedirect(members[0].0), output)?;
+                let filters = writer.filters(Purpose::HttpsRedirect(members[0].0), output)?;
                 self.add_https_redirect(
                     &Vec::from_iter(members.iter().map(|(_, path_match)| *path_match)),
                     &filters,
@@ -127,9 +126,7 @@ impl<'a> Routes<'a> {
             let redirect = redirect_filter(
                 &json!({"hostname": self.host.name, "statusCode": self.config.redirect_status}),
             );
-            let [actions, _, response] = self
-                .rules()
-                .snippet_filters(Purpose::HostRedirect, output)?;
+            let [actions, _, response] = self.rules().filters(Purpose::HostRedirect, output)?;
             let spec = json!({"parentRefs": [self.parent_ref(None)], "hostnames": [name], "rules": [{"filters": [actions, response, redirect]}]});
             output.add(
                 &self.source.ingress.key,

@@ -81,7 +81,7 @@ impl<'a> Rules<'a> {
         let mut rules = match &location.target {
             Target::Refusal(status) => vec![self.refusal(*status, path_match, output)],
             Target::Reply(reply) => {
-                let filters = self.snippet_filters(Purpose::Reply(location), output)?;
+                let filters = self.filters(Purpose::Reply(location), output)?;
                 let filters = Vec::from_iter(
                     filters
                         .into_iter()
@@ -90,7 +90,7 @@ impl<'a> Rules<'a> {
                 vec![json!({"matches": [{"path": path_match}], "filters": filters})]
             }
             Target::Upstream(upstream) => {
-                let filters = self.snippet_filters(Purpose::Forward(location), output)?;
+                let filters = self.filters(Purpose::Forward(location), output)?;
                 let host = upstream.host.as_deref().map(host_filter);
                 let filters = Vec::from_iter(filters.into_iter().chain([host]));
                 let backend = upstream.reference(self.source.namespace());
@@ -99,7 +99,7 @@ impl<'a> Rules<'a> {
                 ]
             }
             Target::Forward(forward) => {
-                let filters = self.snippet_filters(Purpose::Forward(location), output)?;
+                let filters = self.filters(Purpose::Forward(location), output)?;
                 self.forwarding(
                     (location, forward),
                     Some(path_match).filter(|_| !location.has_grpc_route),
@@ -145,7 +145,9 @@ impl<'a> Rules<'a> {
         ];
         let kind = path_match.map_or(Kind::GrpcRoute, |_| Kind::HttpRoute);
         let mut session = settings.session_persistence.clone();
-        if self.host.options.is_exact() && !session.is_null() && session["cookie"]["path"].is_null()
+        if self.host.options.mimics_nginx()
+            && !session.is_null()
+            && session["cookie"]["path"].is_null()
         {
             // No browser would return a cookie whose path is an expression.
             let is_literal =
@@ -154,7 +156,7 @@ impl<'a> Rules<'a> {
                 Some(location.pattern.literal()).filter(|path| is_literal && !path.contains(';'))
             );
         }
-        // The standard CRDs lack the field, and a derived route must also work below level 4.
+        // `migrate` writes a RouteFilter, because the standard CRDs lack the field. A derived route keeps the field, which also works below level 4.
         let mut session_filter = None;
         if !session.is_null() && !matches!(output.naming, Naming::Derived { .. }) {
             let field = session.take();
@@ -218,7 +220,7 @@ impl<'a> Rules<'a> {
     }
 
     /// The actions, and the filters for the constant headers of requests and of responses.
-    pub(super) fn snippet_filters(
+    pub(super) fn filters(
         &mut self,
         purpose: Purpose<'_, 'a>,
         output: &mut Output<'_>,
@@ -263,7 +265,7 @@ impl<'a> Rules<'a> {
                 .modifier(),
             _ => None,
         };
-        if host.options.is_exact() && config.trusts_scheme {
+        if host.options.mimics_nginx() && config.trusts_scheme {
             match purpose {
                 Purpose::HttpsRedirect(_) => {
                     actions.redirect_to_forwarded_host(config.redirect_status);
@@ -327,7 +329,7 @@ impl<'a> Rules<'a> {
                 .and(location.path)
                 .map(|_| "authorization"),
         );
-        if self.host.client_validation.is_some() && !self.host.has_nginx_headers() {
+        if self.host.has_certificate_headers() && !self.host.has_nginx_headers() {
             removed.extend(CERTIFICATE_HEADERS);
         }
         let authorizer = settings.security.authorizer.iter();
@@ -336,7 +338,7 @@ impl<'a> Rules<'a> {
                 .flat_map(|authorizer| &authorizer.borrowed_headers)
                 .map(String::as_str),
         );
-        let is_rewritten = location.rewrite.is_some()
+        let is_rewritten = location.rewrite_snippet.is_some()
             || location
                 .forward()
                 .is_some_and(|forward| forward.rewrite.is_some());

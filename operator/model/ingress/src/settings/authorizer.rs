@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use api::template::Variable;
 use serde_json::{Value, json};
 
+use super::Surroundings;
 use crate::annotations::Annotations;
 use crate::snippet::{Block, HeaderLine, Piece, Snippet, Source, Text, Variables};
-use crate::stores::Stores;
 use crate::values::{self, Parsed, Url, boolean, list, one_of, token};
 
 const PROXY_HEADERS: &str = "auth-proxy-set-headers";
@@ -26,7 +26,7 @@ pub(crate) struct Authorizer {
     response_headers: Vec<String>,
     call_headers: Vec<Value>,
     cache: Option<Value>,
-    is_exact: bool,
+    mimics_nginx: bool,
 }
 
 impl Authorizer {
@@ -34,7 +34,12 @@ impl Authorizer {
     pub(super) fn read(
         annotations: &mut Annotations<'_>,
         snippet: &Snippet,
-        stores: &dyn Stores,
+        Surroundings {
+            config,
+            stores,
+            options,
+            ..
+        }: Surroundings<'_>,
     ) -> Option<Self> {
         fn setting<T>(
             annotations: &mut Annotations<'_>,
@@ -54,7 +59,7 @@ impl Authorizer {
         let authorizer = setting(annotations, "auth-url", |text| {
             Self::parse(text, &snippet.variables)
         })?;
-        if authorizer.path.contains('$') && !annotations.require_level_4("auth-url") {
+        if authorizer.path.contains('$') && !annotations.require_actions("auth-url") {
             return None;
         }
         setting(annotations, "auth-method", |text| one_of(text, &["GET"]));
@@ -92,8 +97,19 @@ impl Authorizer {
             .map(|line| ("auth-request-redirect", line))
             .chain(of_map.iter().map(|line| (PROXY_HEADERS, line)))
             .chain(call.request.iter().map(|line| ("auth-snippet", line)));
-        let call_headers =
+        let mut call_headers =
             Vec::from_iter(lines.filter_map(|(name, line)| call_header(annotations, name, line)));
+        // A load balancer can pass on the X-Forwarded-Host of a client, which must not choose the host that the authorizer judges.
+        if config.trusts_scheme && options.level >= api_snapshot::Level::ACTIONS {
+            for (name, value) in [
+                ("x-original-url", "${scheme}://${authority}${path}${search}"),
+                ("x-forwarded-host", "${authority}"),
+            ] {
+                if call_headers.iter().all(|own| own["name"] != name) {
+                    call_headers.push(json!({"name": name, "value": value}));
+                }
+            }
+        }
         let parameter =
             setting(annotations, "auth-signin-redirect-param", token).unwrap_or("rd".into());
         let sign_in = setting(annotations, "auth-signin", |text| {
@@ -117,12 +133,12 @@ impl Authorizer {
         }));
         Some(Self {
             sign_in: sign_in
-                .filter(|url| !url.contains('$') || annotations.require_level_4("auth-signin")),
+                .filter(|url| !url.contains('$') || annotations.require_actions("auth-signin")),
             borrowed_headers: borrowed.into_iter().map(str::to_owned).collect(),
             response_headers,
             call_headers,
             cache: cache_key.map(|by| json!({"by": by, "ttl": values::duration(seconds.unwrap_or(300).min(3600))})).filter(|_| seconds != Some(0)),
-            is_exact: annotations.options.is_exact(),
+            mimics_nginx: annotations.options.mimics_nginx(),
             ..authorizer
         })
     }
@@ -145,7 +161,7 @@ impl Authorizer {
             response_headers: Vec::new(),
             call_headers: Vec::new(),
             cache: None,
-            is_exact: false,
+            mimics_nginx: false,
         })
     }
 
@@ -156,8 +172,8 @@ impl Authorizer {
             "host": self.host,
             "path": self.path,
             "signInURL": self.sign_in,
-            "signInFor": self.sign_in.as_ref().filter(|_| self.is_exact).map(|_| "All"),
-            "failureStatus": self.is_exact.then_some(500),
+            "signInFor": self.sign_in.as_ref().filter(|_| self.mimics_nginx).map(|_| "All"),
+            "failureStatus": self.mimics_nginx.then_some(500),
             "cache": self.cache,
             "setHeaders": self.call_headers,
             "allowedResponseHeaders": Vec::from_iter(self.response_headers.iter().chain(&self.borrowed_headers)),
@@ -224,7 +240,7 @@ fn call_header(annotations: &mut Annotations<'_>, name: &str, line: &HeaderLine)
         .inspect_err(|error| annotations.lose(name, &format!("{}: {error}", line.name)))
         .ok()?;
     annotations
-        .require_level_4(name)
+        .require_actions(name)
         .then(|| json!({"name": line.name, "value": value.trim()}))
 }
 

@@ -35,15 +35,15 @@ impl ClientValidation {
             )
         })?;
         let mut checks = Snippet::default();
-        let is_optional = mode == Some("optional") && annotations.require_level_4(MODE);
-        let error_page = annotations.value_at_level_4("auth-tls-error-page", |text| {
+        let is_optional = mode == Some("optional") && annotations.require_actions(MODE);
+        let error_page = annotations.value_with_actions("auth-tls-error-page", |text| {
             values::literal(&values::checked(
                 text,
                 Url::parse(text).is_some() && !text.contains(' '),
                 "a URL",
             )?)
         });
-        let is_in_handshake = !is_optional && error_page.is_none() && !options.is_exact();
+        let is_in_handshake = !is_optional && error_page.is_none() && !options.mimics_nginx();
         if !is_optional && options.level >= Level::ACTIONS {
             let (status, content) = error_page.map_or((400, Content::Body(None)), |url| {
                 (302, Content::Location(Text::literal(&url)))
@@ -51,13 +51,14 @@ impl ClientValidation {
             let missing = answers(Variable::CertificateState, content, |state| {
                 Split::by_text(state, "Missing")
             });
+            // A fixed pattern cannot fail. If it did, all requests would get this answer.
             checks.answer(
                 status,
                 &missing.unwrap_or_else(|_| Cases::always(Content::Body(None))),
                 false,
             );
         }
-        let others = annotations.value_at_level_4("auth-tls-match-cn", |regex| {
+        let others = annotations.value_with_actions("auth-tls-match-cn", |regex| {
             let body = Content::Body(Some("client certificate unauthorized".into()));
             answers(Variable::CertificateSubject, body, |subject| {
                 Ok(Split::by_regex(subject, regex, false)?.negated())

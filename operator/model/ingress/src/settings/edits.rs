@@ -37,7 +37,7 @@ pub(super) fn of_backends(annotations: &mut Annotations<'_>, snippet: &mut Snipp
     ];
     for (name, directive, arguments) in all {
         if let Some(arguments) = arguments
-            && annotations.require_level_4(name)
+            && annotations.require_actions(name)
             && let Err(error) = snippet.add_replacement(directive, &arguments)
         {
             annotations.lose(name, &error);
@@ -68,7 +68,7 @@ pub(super) fn of_session(
     ];
     for (name, attribute, parse) in attributes {
         if let Some(value) = annotations.value(name, parse).flatten()
-            && annotations.require_level_4(name)
+            && annotations.require_actions(name)
         {
             snippet.replacements.push(Replacement {
                 name: "set-cookie",

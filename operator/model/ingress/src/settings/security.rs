@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Authorizer, Surroundings};
 use crate::Options;
 use crate::annotations::Annotations;
-use crate::snippet::{Snippet, Source};
+use crate::snippet::{HeaderLine, Snippet, Source};
 use crate::values::{self, Parsed, boolean, checked, list, one_of, ranges, token};
 
 const CORS_METHODS: [&str; 6] = ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"];
@@ -32,7 +32,7 @@ impl Security {
     ) -> Self {
         let (basic_auth, password_secret) =
             basic_auth(annotations, snippet.user_header.as_deref(), around.options).unzip();
-        let security = Self {
+        let mut security = Self {
             allow: annotations
                 .value("allowlist-source-range", ranges)
                 .or_else(|| annotations.value("whitelist-source-range", ranges)),
@@ -42,10 +42,34 @@ impl Security {
                 .then(|| cors(annotations)),
             basic_auth,
             password_secret,
-            authorizer: Authorizer::read(annotations, snippet, around.stores),
+            authorizer: Authorizer::read(annotations, snippet, around),
             is_satisfied_by_any: annotations.value("satisfy", |text| one_of(text, &["any", "all"]))
                 == Some("any"),
         };
+        match snippet.access.lists() {
+            (None, None) => {}
+            _ if security.allow.is_some() || security.deny.is_some() => annotations.lose(
+                "configuration-snippet",
+                "an annotation or the ConfigMap has addresses too; move those of allow and deny to allowlist-source-range and denylist-source-range",
+            ),
+            lists => (security.allow, security.deny) = lists,
+        }
+        // Shards leave these headers in the request, so the variable would have the client's value.
+        let of_branches = snippet.branches.iter().flat_map(|branch| &branch.response);
+        let lines = snippet
+            .request
+            .iter()
+            .chain(&snippet.response)
+            .chain(of_branches);
+        let mut borrowed = lines.flat_map(HeaderLine::of_authorizer);
+        if security.is_satisfied_by_any
+            && borrowed.any(|name| matches!(name, "authorization" | "cookie"))
+        {
+            annotations.lose(
+                "configuration-snippet",
+                "with satisfy: any, auth_request_set cannot read Authorization or Cookie; let the authorizer use another header",
+            );
+        }
         if snippet.user_header.is_some() && security.basic_auth.is_none() {
             annotations.lose("configuration-snippet", "$remote_user needs auth-type");
         }
@@ -126,7 +150,7 @@ fn basic_auth(
             "ingress.passwordSecrets",
         )
     })?;
-    if secret.namespace != *namespace && !annotations.require_level_4("auth-secret") {
+    if secret.namespace != *namespace && !annotations.require_actions("auth-secret") {
         return None;
     }
     let realm = annotations.value("auth-realm", |text| {

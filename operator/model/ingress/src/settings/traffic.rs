@@ -28,7 +28,7 @@ pub(super) fn traffic_policy(
         error_pages(annotations, default_backend),
     );
     let status = Some(config.limit_status.unwrap_or(503))
-        .filter(|status| *status != 429 && annotations.options.is_exact());
+        .filter(|status| *status != 429 && annotations.options.mimics_nginx());
     if let Some(status) = status.filter(|_| per_client.is_some() || !rate_limits.is_empty()) {
         pages.push(json!({"statuses": [429], "statusCode": status, "contentType": "text/plain", "body": {"inline": "too many requests\n"}}));
     }

@@ -6,7 +6,6 @@ use api::expression::Expression;
 use api::template::Variable;
 
 use super::text::{Cases, Guard, Piece, Requests, Test, Text};
-use super::variables::Variables;
 use crate::pattern::{needs_escapes, whole_path, whole_value};
 use crate::values::{self, Parsed};
 
@@ -26,56 +25,6 @@ impl Split {
             no: Cases(Vec::new()),
             matched: None,
         }
-    }
-
-    /// `words` follow `if`.
-    pub(super) fn of_if(words: &[&str], variables: &Variables) -> Parsed<Self> {
-        let unsupported = || {
-            "write (VARIABLE), or (VARIABLE OPERATOR VALUE) with =, !=, ~, ~*, !~ or !~*".to_owned()
-        };
-        let mut words = words.to_vec();
-        let first = words.first_mut().ok_or_else(unsupported)?;
-        *first = first.strip_prefix('(').ok_or_else(unsupported)?;
-        let last = words.last_mut().ok_or_else(unsupported)?;
-        // After a quoted value, the parenthesis is a word of its own.
-        let is_alone = *last == ")";
-        *last = last.strip_suffix(')').ok_or_else(unsupported)?;
-        let words = &words[..words.len() - usize::from(is_alone)];
-        let (variable, rest) = words
-            .strip_prefix(&[""])
-            .unwrap_or(words)
-            .split_first()
-            .ok_or_else(unsupported)?;
-        let value = variables.expand(
-            Some(variable)
-                .filter(|name| name.starts_with('$'))
-                .ok_or_else(unsupported)?,
-            None,
-        )?;
-        let (operator, operand) = match *rest {
-            [] => ("!~", "^0?$"),
-            [operator, operand] => (operator, operand),
-            _ => return Err(unsupported()),
-        };
-        let split = match operator.strip_prefix('!').unwrap_or(operator) {
-            "=" => {
-                let other = variables.expand(operand, None)?;
-                Self::by_text(
-                    &value,
-                    other
-                        .constant()
-                        .ok_or_else(|| values::invalid(operand, "a text without variables"))?,
-                )
-            }
-            "~" => Self::by_regex(&value, operand, false),
-            "~*" => Self::by_regex(&value, operand, true),
-            _ => Err(unsupported()),
-        }?;
-        Ok(if operator.starts_with('!') {
-            split.negated()
-        } else {
-            split
-        })
     }
 
     /// A key of a `map`.
@@ -184,7 +133,7 @@ impl Split {
         }
     }
 
-    /// Only some requests reach the test; it does not hold for the `others`.
+    /// Nests the test in `outer`: the requests of `outer.no` never reach it, and go to `no`.
     pub(super) fn within(self, outer: &Self) -> Parsed<Self> {
         Ok(Self {
             yes: self.yes.within(&outer.yes)?,

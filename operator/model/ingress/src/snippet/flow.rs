@@ -5,6 +5,7 @@ use api::template::Variable;
 use super::condition::Split;
 use super::syntax::Directive;
 use super::text::{Cases, Guard, Piece, Text};
+use super::variables::Variables;
 use super::{Block, HeaderLine, Snippet, unsupported};
 use crate::reply::Reply;
 use crate::rewrite::{matches_all_paths, redirect_with};
@@ -17,7 +18,7 @@ pub(crate) struct Answer {
     pub(crate) status: u32,
     pub(crate) content: Content,
     /// The number of blocks `if` before it or around it.
-    pub(crate) branches: usize,
+    pub(crate) branches_so_far: usize,
     /// Whether it is in the last of these blocks.
     pub(crate) is_in_branch: bool,
 }
@@ -34,7 +35,7 @@ pub(crate) struct Branch {
     pub(crate) split: Split,
     pub(crate) response: Vec<HeaderLine>,
     /// Whether it answers all its requests.
-    pub(crate) is_final: bool,
+    pub(crate) always_answers: bool,
 }
 
 /// What the backend gets after `rewrite ... break`.
@@ -43,6 +44,58 @@ pub(crate) struct NewTarget {
     pub(crate) path: Text,
     /// `None` keeps the query.
     pub(crate) query: Option<Text>,
+}
+
+impl Split {
+    /// `words` follow `if`.
+    pub(super) fn of_if(words: &[&str], variables: &Variables) -> Parsed<Self> {
+        let unsupported = || {
+            "write (VARIABLE), or (VARIABLE OPERATOR VALUE) with =, !=, ~, ~*, !~ or !~*".to_owned()
+        };
+        let mut words = words.to_vec();
+        let first = words.first_mut().ok_or_else(unsupported)?;
+        *first = first.strip_prefix('(').ok_or_else(unsupported)?;
+        let last = words.last_mut().ok_or_else(unsupported)?;
+        // After a quoted value, the parenthesis is a word of its own.
+        let is_alone = *last == ")";
+        *last = last.strip_suffix(')').ok_or_else(unsupported)?;
+        let words = &words[..words.len() - usize::from(is_alone)];
+        let (variable, rest) = words
+            .strip_prefix(&[""])
+            .unwrap_or(words)
+            .split_first()
+            .ok_or_else(unsupported)?;
+        let value = variables.expand(
+            Some(variable)
+                .filter(|name| name.starts_with('$'))
+                .ok_or_else(unsupported)?,
+            None,
+        )?;
+        let (operator, operand) = match *rest {
+            [] => ("!~", "^0?$"),
+            [operator, operand] => (operator, operand),
+            _ => return Err(unsupported()),
+        };
+        let split = match operator.strip_prefix('!').unwrap_or(operator) {
+            "=" => {
+                let other = variables.expand(operand, None)?;
+                Self::by_text(
+                    &value,
+                    other
+                        .constant()
+                        .ok_or_else(|| values::invalid(operand, "a text without variables"))?,
+                )
+            }
+            "~" => Self::by_regex(&value, operand, false),
+            "~*" => Self::by_regex(&value, operand, true),
+            _ => Err(unsupported()),
+        }?;
+        Ok(if operator.starts_with('!') {
+            split.negated()
+        } else {
+            split
+        })
+    }
 }
 
 impl Snippet {
@@ -70,9 +123,14 @@ impl Snippet {
     /// The requests that a directive gets, unless an earlier one has answered them.
     pub(super) fn reaching(&self, branch: Option<&Split>) -> Parsed<Split> {
         branch.map_or_else(
-            || Ok(self.running.clone()),
-            |branch| branch.clone().within(&self.running),
+            || Ok(self.before_break.clone()),
+            |branch| branch.clone().within(&self.before_break),
         )
+    }
+
+    /// Whether each request reaches a directive: it is in no block `if`, and follows no `break`.
+    fn reaches_all(&self, branch: Option<&Split>) -> bool {
+        branch.is_none() && self.before_break == Split::all()
     }
 
     /// `return`.
@@ -85,9 +143,7 @@ impl Snippet {
         };
         let (reply, content) = match (status, text) {
             (301..=303 | 307 | 308, Some(url)) => match Reply::redirect(status, url) {
-                Ok(reply) if branch.is_none() && self.running == Split::all() => {
-                    (reply, Cases(Vec::new()))
-                }
+                Ok(reply) if self.reaches_all(branch) => (reply, Cases(Vec::new())),
                 _ => (
                     Reply::ByAction,
                     location(&self.variables.expand(url, branch)?)?,
@@ -107,7 +163,7 @@ impl Snippet {
                 ));
             }
         };
-        let is_for_all = branch.is_none() && self.running == Split::all();
+        let is_for_all = self.reaches_all(branch);
         if !is_for_all || reply == Reply::ByAction {
             self.answer(
                 status,
@@ -116,7 +172,7 @@ impl Snippet {
             );
         }
         match (branch, self.branches.last_mut()) {
-            (Some(_), Some(last)) => last.is_final = self.running == Split::all(),
+            (Some(_), Some(last)) => last.always_answers = self.before_break == Split::all(),
             _ if is_for_all => _ = self.reply.get_or_insert(reply),
             _ => {}
         }
@@ -138,11 +194,10 @@ impl Snippet {
             ["permanent"] => Some(301),
             ["redirect"] => Some(302),
             [] | ["last" | "break"] if is_url => Some(302),
-            ["break"] if matches!(within, Block::Location | Block::Proxying) => None,
+            ["break"] if matches!(within, Block::PathLocation | Block::ProxyLocation) => None,
             _ => return Err("nginx would look for another location; use a redirect, or `break` in a configuration-snippet".into()),
         };
-        let is_for_all =
-            branch.is_none() && self.running == Split::all() && matches_all_paths(regex);
+        let is_for_all = self.reaches_all(branch) && matches_all_paths(regex);
         if let Some(reply) = status
             .filter(|_| is_for_all)
             .and_then(|status| redirect_with(status, regex, target))
@@ -156,7 +211,7 @@ impl Snippet {
         let Some(status) = status else {
             self.rewrites
                 .extend(targets.0.into_iter().filter(|_| self.reply.is_none()));
-            self.running = split.negated().within(&self.running)?;
+            self.before_break = split.negated().within(&self.before_break)?;
             return Ok(());
         };
         let urls = targets.combine(
@@ -216,7 +271,7 @@ impl Snippet {
             guard: guard.clone(),
             status,
             content: content.clone(),
-            branches: self.branches.len(),
+            branches_so_far: self.branches.len(),
             is_in_branch,
         }));
     }

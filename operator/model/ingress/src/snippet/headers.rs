@@ -41,7 +41,7 @@ pub(crate) struct HeaderLine {
     pub(crate) value: Cases,
 }
 
-/// In the order in which nginx applies them.
+/// The directive that a line comes from. The variants are in the order in which nginx applies them, and sorting relies on that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Source {
     /// `more_set_input_headers`.
@@ -88,7 +88,7 @@ impl HeaderLine {
         })
     }
 
-    pub(crate) fn is_for_errors(&self) -> bool {
+    pub(crate) fn applies_to_all_statuses(&self) -> bool {
         !matches!(self.source, Source::Expires | Source::Add(false))
     }
 

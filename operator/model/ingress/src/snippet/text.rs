@@ -7,7 +7,7 @@ use api::template::Variable;
 
 use crate::values::Parsed;
 
-/// The limit of an action.
+/// The CRD's limit for `when` of one action.
 const TESTS_MAX: usize = 16;
 /// Each case needs an action.
 const CASES_MAX: usize = 64;
@@ -206,11 +206,5 @@ impl Cases {
 
     pub(super) fn followed_by(&self, rest: &Self) -> Parsed<Self> {
         self.combine(rest, Text::followed_by)
-    }
-}
-
-impl Default for Requests {
-    fn default() -> Self {
-        Self::always(())
     }
 }

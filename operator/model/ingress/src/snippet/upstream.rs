@@ -32,7 +32,10 @@ impl Upstream {
             let url = arguments.join(" ");
             format!(
                 "proxy_pass: {}",
-                values::invalid(&url, "http://NAME.NAMESPACE.svc:PORT, without a path")
+                values::invalid(
+                    &url,
+                    "http://NAME.NAMESPACE.svc:PORT; in place of a path, use a line such as `rewrite ^/old/(.*)$ /$1 break;`"
+                )
             )
         };
         let authority = match arguments {

@@ -207,6 +207,7 @@ fn built_in(name: &str) -> Option<Text> {
         "http_host" => Piece::Request(Variable::Authority),
         "uri" | "document_uri" => Piece::Request(Variable::Path),
         "args" | "query_string" => Piece::Request(Variable::Query),
+        // Not a variable of nginx: `expand` writes it for `$is_args$args`.
         "is_args_args" => Piece::Request(Variable::Search),
         "request_uri" => Piece::Request(Variable::Target),
         "remote_addr" => Piece::Request(Variable::ClientIp),

@@ -171,6 +171,9 @@ fn of_reference(reference: Reference<'_>, own: &str) -> Vec<ObjectKey> {
             .into_iter()
             .chain([Kind::ClusterTrustBundle.object("", "")])
             .collect(),
+        Reference::Data(data) if data.namespace != own => {
+            vec![Kind::ReferenceGrant.object(&data.namespace, "")]
+        }
         // A Gateway waits for its ListenerSets, and a target for its policies.
         Reference::Gateway(_)
         | Reference::Target(_)

@@ -162,7 +162,7 @@ impl Passage<'_, '_> {
                 ));
                 self.run.pass(steps);
             }
-            Step::Actions(actions) if actions.read_certificate() => {
+            Step::Actions(actions) if actions.reads_certificate() => {
                 self.answer
                     .assume("no action answers because of the client's certificate".to_owned());
             }

@@ -149,6 +149,11 @@ const order = [
     [{ ...inside, path: '/?a=1' }, 200], [{ ...outside, path: '/?a=1', ...password() }, 200], [{ ...outside, path: '/?a=1' }, 401],
   ], { ...eitherOne, fields: ['x-a'] }),
   refusing('with-any', '$arg_a', [[{ ...inside, path: '/?a=1' }, 403], [{ ...password(), path: '/?a=1' }, 403], [inside, 200]], eitherOne),
+  inLocation('allow', `deny 127.0.8.9; allow ${range}; deny all; allow 127.0.8.128;`, [
+    [inside, 200], ...errors(inside), [{ from: '127.0.8.9' }, 403], [{ ...outside, path: escaped }, 403],
+  ]),
+  inLocation('deny', `deny ${range}; allow 127.0.8.128;`, [[inside, 403], [outside, 200], ['/', 200]]),
+  inLocation('deny-all', 'if ($arg_a) { return 204; } deny all;', [['/', 403], ['/?a=1', 204]]),
   inLocation('set-escaped', 'set $line "$request_method $uri"; if ($line ~ "^GET /e f") { return 403; }', [['/e%20f', 403, lost('the path has escapes')]]),
   inLocation('set-control', 'set $force_ssl_redirect "true";', [['/a', toHttps('set-control', '/a'), { ...lost('the Lua reads the variable'), location: null }]]),
   refusing('with-https', '$arg_a', [['/a?a=1', 403], ['/a', toHttps('with-https', '/a')], [{ tls: true, path: '/?a=1' }, 403]], { tls: true }),
@@ -182,7 +187,8 @@ const answers = [
     rewrite ^/d/(\\d+) /item?id=$1? permanent; rewrite ^/u/(.*) https://other.test/$1; rewrite ^/l/(.*) $scheme://other.test/$1 last;
     rewrite ^/b/(.*) http://other.test/$1 break; rewrite ^/s/(.*) /find?q=$1 redirect;`, [
     ['/p/a?b=%26', to('http://redirects.demo.test/new/a?b=%26', 301)], ['/r/a?b', to('https://other.test/a')], ['/d/1?b', 301], ['/P/a', 200],
-    ...all(302, '/q/1', '/q/1?b=c', '/q/1?', '/u/a?b', '/l/a', '/b/a', '/%75/a', '/s/a'), ['/s/a&b=c', 302], ['/p/a%20b', 301], ['/p/%C3%A4', 301],
+    ...all(302, '/q/1', '/q/1?b=c', '/q/1?', '/u/a?b', '/l/a', '/b/a', '/%75/a', '/s/a'), ['/p/a%20b', 301], ['/p/%C3%A4', 301],
+    ['/s/a&b=c', 302, { location: 'http://redirects.demo.test/find?q=a%26b=c', because: 'in a query, a part of the path stays one value' }],
   ]),
   inLocation('redirect-all', 'rewrite ^ https://other.test$request_uri? permanent;', [
     ...all(301, '/', '/a%20b?c=%26', '/empty'), ['/a%2Fb%3F', 301, keptEscapes({ location: 'https://other.test/a%2Fb%3F' })],

@@ -56,6 +56,10 @@ pub(super) fn check(action: &Action) -> Result<(), String> {
     if action.is_early && changes_request {
         return Err("with beforePolicies, it cannot have requestHeaders or rewrite; move them to another action".into());
     }
+    let HeaderChanges { set, add, .. } = &action.request_headers;
+    if set.iter().chain(add).any(|header| header.name == "host") {
+        return Err("requestHeaders cannot have Host; use rewrite.host".into());
+    }
     let without_effect = Action {
         is_early: action.is_early,
         conditions: action.conditions.clone(),

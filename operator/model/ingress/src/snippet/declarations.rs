@@ -1,0 +1,237 @@
+//! The directives whose position among the others does not matter. Those that run in order are in `flow.rs`.
+
+use super::condition::Split;
+use super::headers::{self, HeaderLine, Source};
+use super::syntax::Directive;
+use super::text::{Cases, Text};
+use super::upstream::Upstream;
+use super::variables::Variables;
+use super::{Block, LOSSES_MAX, Snippet, unsupported};
+use crate::pattern::Pattern;
+use crate::reply::Reply;
+use crate::values::{self, Parsed};
+
+/// Directives that tune a part of nginx that shards do not have.
+const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
+    proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
+    proxy_pass_header etag error_log rewrite_log proxy_max_temp_file_size proxy_headers_hash_max_size proxy_headers_hash_bucket_size \
+    tcp_nodelay tcp_nopush sendfile chunked_transfer_encoding keepalive_timeout keepalive_requests proxy_socket_keepalive http2_push_preload";
+/// Directives, and starts of their names, whose loss users can notice, but which restrict nothing.
+const HARMLESS: &str = "proxy_cache proxy_cache_ proxy_no_cache proxy_ignore_headers error_page recursive_error_pages proxy_intercept_errors \
+    gzip gzip_ brotli brotli_ charset sub_filter sub_filter_ ssl_conf_command ssl_stapling ssl_stapling_ ssl_session_ opentelemetry opentelemetry_ \
+    proxy_next_upstream proxy_next_upstream_ grpc_read_timeout grpc_send_timeout client_body_timeout send_timeout \
+    proxy_ssl_ciphers proxy_ssl_protocols grpc_ssl_ciphers grpc_ssl_protocols";
+/// Directives of the block `http` that only define what others use.
+const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone limit_conn_zone lua_shared_dict upstream split_clients";
+/// ingress-nginx writes these directives into each location, so they have no effect in a server.
+const SET_BY_LOCATIONS: &str =
+    "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
+
+impl Snippet {
+    /// `branch` is the index of the block `if` around it.
+    pub(super) fn declare(
+        &mut self,
+        directive: &Directive,
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        let words = directive.words();
+        let is_in = |list: &str| {
+            list.split_whitespace()
+                .any(|one| one == words[0] || one.ends_with('_') && words[0].starts_with(one))
+        };
+        match (&words[..], &directive.block, within) {
+            (["map", source, name], Some(entries), Block::Http) => {
+                // A map that fails stays undefined, and only a use of its variable is reported.
+                drop(self.variables.add_map(source, name, entries));
+            }
+            _ if is_in(UNNEEDED)
+                || within == Block::Server && is_in(SET_BY_LOCATIONS)
+                || within == Block::Http && is_in(DEFINITIONS) => {}
+            (
+                [
+                    "proxy_pass"
+                    | "proxy_connect_timeout"
+                    | "proxy_read_timeout"
+                    | "proxy_send_timeout",
+                    _,
+                ],
+                None,
+                Block::ProxyLocation,
+            ) if branch.is_none() => {}
+            (["proxy_set_header", name, _], None, Block::ProxyLocation)
+                if name.eq_ignore_ascii_case("host") => {}
+            _ if is_in(HARMLESS) => {
+                if self.omissions.len() < LOSSES_MAX
+                    && self.omissions.iter().all(|known| known != words[0])
+                {
+                    self.omissions.push(words[0].to_owned());
+                }
+            }
+            _ if words[0].contains("_by_lua") => return Err("shards do not run Lua".into()),
+            // Only `error_page` and directives that are refused can lead to it.
+            (["location", name], Some(_), Block::Server) if name.starts_with('@') => {}
+            (["location", pattern @ ..], Some(body), Block::Server) if branch.is_none() => {
+                self.add_location(pattern, body)?;
+            }
+            (_, Some(_), _) | (_, _, Block::Http) => return Err(unsupported()),
+            (_, None, Block::Authorizer) => self.declare_for_authorizer(&words)?,
+            (_, None, _) => self.declare_for_requests(&words, within, branch)?,
+        }
+        Ok(())
+    }
+
+    fn declare_for_authorizer(&mut self, words: &[&str]) -> Parsed<()> {
+        match words {
+            ["proxy_set_header", name, value] => match (&*name.to_ascii_lowercase(), *value) {
+                ("x-forwarded-method" | "x-original-method", "$request_method")
+                | ("content-length", "") => Ok(()),
+                ("host", _) => Err("the URL names the host".into()),
+                _ => self.set_request_header(name, value),
+            },
+            // nginx runs it only in the location that the request has matched, so the variable stays empty.
+            ["auth_request_set", name, _] => {
+                self.variables
+                    .set(name, &Cases::always(Text::default()), &Split::all())
+            }
+            ["proxy_pass_request_body", "off"] => Ok(()),
+            _ => Err(unsupported()),
+        }
+    }
+
+    fn declare_for_requests(
+        &mut self,
+        words: &[&str],
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        let split = branch.map(|at| &self.branches[at].split);
+        let answers = within == Block::ReplyLocation
+            || branch.is_some_and(|at| self.branches[at].always_answers);
+        let content_type = match words {
+            ["default_type", value] => Some(*value),
+            // It would follow the default type.
+            ["add_header", name, value, ..] if name.eq_ignore_ascii_case("content-type") => {
+                Some(*value)
+            }
+            _ => None,
+        };
+        let content_type = content_type.filter(|_| answers).map(|value| {
+            HeaderLine::parse(
+                Source::Replace,
+                ["content-type", value],
+                &self.variables,
+                split,
+            )
+            .map(|line| vec![line])
+        });
+        if let Some(lines) = content_type.or_else(|| headers::lines(words, &self.variables, split))
+        {
+            return lines?
+                .into_iter()
+                .try_for_each(|line| self.add_line(line, within, branch));
+        }
+        match (words, within) {
+            // nginx runs `return` before it checks the access.
+            (["deny", "all"], Block::ReplyLocation) if branch.is_none() => {
+                _ = self.reply.get_or_insert(Reply::text(403, None));
+            }
+            ([kind @ ("allow" | "deny"), range], Block::PathLocation) if branch.is_none() => {
+                self.access.add(*kind == "allow", range)?;
+            }
+            (["allow" | "deny", ..], _) => {
+                return Err("move the addresses to the annotation allowlist-source-range of an Ingress for these paths. Without them, each client can reach the paths".into());
+            }
+            _ if branch.is_some() || within == Block::ReplyLocation => {
+                return Err(
+                    "a block can have only `deny all`, `return`, `rewrite`, `set` and headers"
+                        .into(),
+                );
+            }
+            (["proxy_set_header", name, "$remote_user"], Block::PathLocation | Block::Server)
+                if self.user_header.is_none() =>
+            {
+                self.user_header = Some(headers::header_name(name)?);
+            }
+            (["proxy_set_header" | "grpc_set_header", name, value], _) => {
+                self.set_request_header(name, value)?;
+            }
+            (["proxy_hide_header", name], _) => self.response.push(HeaderLine::constant(
+                Source::Hide,
+                &headers::header_name(name)?,
+                "",
+            )),
+            (["auth_request_set", name, value], Block::PathLocation) => {
+                self.variables.set_from_authorizer(name, value)?;
+            }
+            (["proxy_ssl_server_name" | "grpc_ssl_server_name", "on"], _) => {}
+            (["proxy_ssl_name" | "grpc_ssl_name", name], Block::PathLocation) => {
+                self.server_name = Some(values::object_name(name)?);
+            }
+            _ => self.replacements.extend(
+                headers::replacement(words, &self.variables)
+                    .unwrap_or_else(|| Err(unsupported()))?,
+            ),
+        }
+        Ok(())
+    }
+
+    fn add_line(
+        &mut self,
+        mut line: HeaderLine,
+        within: Block,
+        branch: Option<usize>,
+    ) -> Parsed<()> {
+        match (line.source, branch.map(|at| &mut self.branches[at])) {
+            (Source::Input, _) if within != Block::PathLocation => {
+                return Err("move it to configuration-snippet".into());
+            }
+            (Source::Input, Some(branch)) => {
+                line.value = line.value.within(&branch.split.yes)?;
+                self.request.push(line);
+            }
+            (Source::Input, None) => self.request.push(line),
+            (_, Some(branch)) if within != Block::Server || branch.always_answers => {
+                branch.response.push(line);
+            }
+            (_, Some(_)) => {
+                return Err(
+                    "in a block `if` without `return`, it needs configuration-snippet".into(),
+                );
+            }
+            (_, None) => self.response.push(line),
+        }
+        Ok(())
+    }
+
+    fn add_location(&mut self, pattern: &[&str], body: &[Directive]) -> Parsed<()> {
+        let precedes_expressions = pattern.first() == Some(&"^~");
+        let pattern = match pattern {
+            ["=", path] => Pattern::exact(path),
+            ["~", regex] => Pattern::regex(regex, false),
+            ["~*", regex] => Pattern::regex(regex, true),
+            ["^~", "/"] | ["/"] => Err("ingress-nginx has its own location for /".into()),
+            ["^~", path] | [path] => Pattern::start(path),
+            _ => Err(unsupported()),
+        }?;
+        let upstream = Upstream::of_location(body).transpose()?;
+        let within = upstream
+            .as_ref()
+            .map_or(Block::ReplyLocation, |_| Block::ProxyLocation);
+        let mut block = Self::of_block(body, within, &self.variables);
+        if let Some(loss) = block.losses.first() {
+            return Err(loss.clone());
+        }
+        // Without a backend, nginx looks for a file, and finds none.
+        let not_found = (!block.answers.is_empty()).then(|| Reply::text(404, None));
+        if upstream.is_none() {
+            let reply = block.reply.or(not_found);
+            block.reply = Some(reply.ok_or("it needs `deny all`, `return` or `proxy_pass`")?);
+        }
+        (block.upstream, block.precedes_expressions) = (upstream, precedes_expressions);
+        // Nothing reads them after parsing, and each location would keep a copy.
+        block.variables = Variables::default();
+        self.locations.push((pattern, block));
+        Ok(())
+    }
+}
