@@ -69,7 +69,21 @@ impl Blocks<'_> {
         // The filter for constant headers changes each response, and runs before the actions.
         let mut in_actions = BTreeSet::new();
         for (guard, own) in by_last_branch(&Guard::default(), &branches)? {
+            let mut has_expires = false;
             for line in self.lines(true, own) {
+                has_expires |= line.source == Source::Expires;
+                // `expires` runs after the policies, and replaces what an earlier action has added to a success.
+                if has_expires
+                    && !all_before_policies
+                    && line.name == "cache-control"
+                    && line.source == Source::Add(true)
+                {
+                    let again = HeaderLine {
+                        source: Source::Add(false),
+                        ..line.clone()
+                    };
+                    actions.add_line(&guard, &again, false);
+                }
                 let is_second_cookie = line.name == "set-cookie" && constant.contains(&line.name);
                 let is_plain = line.applies_to_all_statuses()
                     && line.value.constant().is_some()
