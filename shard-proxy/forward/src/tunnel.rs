@@ -251,6 +251,7 @@ pub(crate) fn pick<'r>(
         return Err(ConnectionCause::AddressDenied);
     }
     let picked = choose_backend(
+        &rule.route,
         || rule.backends(),
         client.worker.random(),
         |key| address_hash(key, client),
@@ -324,7 +325,13 @@ async fn open(
             let failed = rule
                 .backends()
                 .position(|(own, _)| own.is_some_and(|own| own.key() == backend.key()))?;
-            let other = fail_over(|| rule.backends(), failed, &tried, worker.random())?;
+            let other = fail_over(
+                &rule.route,
+                || rule.backends(),
+                failed,
+                &tried,
+                worker.random(),
+            )?;
             rule.backends().nth(other)?.0
         });
         backend = other.cloned().unwrap_or(backend);

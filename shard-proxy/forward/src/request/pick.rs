@@ -39,7 +39,7 @@ fn by_weight(connection: &Connection, rule: &Rule<BackendHandle>, parts: &Parts)
             .iter()
             .map(|backend| (backend.target.as_ref(), backend.weight.into()))
     };
-    choose_backend(all, connection.worker.random(), |key| {
+    choose_backend(&rule.route, all, connection.worker.random(), |key| {
         hash(key, connection, parts)
     })
 }

@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
+use api::RouteKey;
+use api::ingress::is_derived_name;
 use api_snapshot::backend_settings::HashKey;
 use shard_proxy_table::weight;
 
@@ -15,6 +17,7 @@ pub(crate) type Weighted<'b> = (Option<&'b BackendHandle>, u64);
 /// Chooses the position of a backendRef by weight. `None` if all weights are 0. `hash` returns the hash of the request's value for a key.
 #[inline(never)]
 pub(crate) fn choose_backend<'b, I: Iterator<Item = Weighted<'b>>>(
+    route: &RouteKey,
     all: impl Fn() -> I,
     random: u64,
     hash: impl FnOnce(&HashKey) -> Option<u64>,
@@ -29,11 +32,12 @@ pub(crate) fn choose_backend<'b, I: Iterator<Item = Weighted<'b>>>(
     let hash = hashing.and_then(|policy| hash(policy.settings.hash_by.as_ref()?));
     let number = hash.map_or(random, mix);
     let chosen = by_weight(|| all().map(|(_, weight)| weight), number)?;
-    Some(fail_over(all, chosen, &[], mix(number)).unwrap_or(chosen))
+    Some(fail_over(route, all, chosen, &[], mix(number)).unwrap_or(chosen))
 }
 
 /// The backendRef that gets the request instead of the `chosen` one, if that has `failover` and no healthy endpoint outside `tried`.
 pub(crate) fn fail_over<'b, I: Iterator<Item = Weighted<'b>>>(
+    route: &RouteKey,
     all: impl Fn() -> I,
     chosen: usize,
     tried: &[u64],
@@ -43,6 +47,10 @@ pub(crate) fn fail_over<'b, I: Iterator<Item = Weighted<'b>>>(
     let endpoints = backend.0.endpoints.load();
     let settings = &endpoints.policy.as_ref()?.settings;
     if settings.fails_over != Some(true) || backend.is_healthy(tried) || backend.is_asleep() {
+        return None;
+    }
+    // The policy for the canary of an Ingress must not send the requests of other routes to a backendRef with the weight 0.
+    if is_derived_name(&settings.policy) && !is_derived_name(&route.name) {
         return None;
     }
     // Its health checks must continue without requests.

@@ -570,6 +570,19 @@ fn with_failover_the_other_backend_gets_the_requests_of_a_dead_one() {
 }
 
 #[test]
+fn the_failover_of_an_ingress_leaves_other_routes_alone() {
+    let settings = BackendSettings {
+        policy: "ingresses:a:web".into(),
+        fails_over: Some(true),
+        uses_standby: Some(true),
+        ..Default::default()
+    };
+    let shard = two_services(Some(refusing()), settings);
+    let mut client = shard.connect();
+    assert!((0..40).any(|_| status(&client.get("/")) != 200));
+}
+
+#[test]
 fn with_failover_a_connection_gets_the_other_backend_after_a_failed_connect() {
     use crate::support::streams::{stream_listener, stream_rule_of};
     let shard = two_services(

@@ -128,8 +128,13 @@ impl<'a> Attempts<'a> {
                 (target, backend.weight.into())
             })
         };
-        if let Some(other) = fail_over(all, *position, &self.tried, self.connection.worker.random())
-            && let Some(target) = &backends[other].target
+        if let Some(other) = fail_over(
+            &self.rule.route,
+            all,
+            *position,
+            &self.tried,
+            self.connection.worker.random(),
+        ) && let Some(target) = &backends[other].target
         {
             (*position, self.backend) = (other, target);
         }
