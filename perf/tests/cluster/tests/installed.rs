@@ -63,6 +63,7 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             example.quota_and_ownership_refuse_gateways();
             roles::each_role_has_only_its_permissions(cluster);
             migrate::the_api_server_accepts_converted_ingresses(cluster, package);
+            migrate::the_api_server_accepts_converted_policies(cluster, package);
             migrate::only_ingresses_of_the_own_class_are_served(&example);
             doctor::objects_that_differ_from_0_1_0_are_named(cluster, package);
             doctor::a_missing_right_is_named(cluster, package);

@@ -2,6 +2,7 @@
 
 use perf_cluster::Cluster;
 use perf_cluster::install::Package;
+use serde_json::json;
 
 use super::tenants::{Example, SHOP};
 
@@ -17,6 +18,7 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
     );
     kubectl("-n legacy create ingress app --class=nginx --rule=app.test/*=app:web,tls=app");
     kubectl("-n legacy create ingress other --class=traefik --rule=other.test/*=app:web");
+    kubectl("-n legacy annotate ingress app nginx.ingress.kubernetes.io/affinity=cookie");
     let migrate = |flags: &[&str]| {
         let mut command = cluster.command(package.programs.join("shardway"));
         command.arg("migrate").args(flags).output().unwrap()
@@ -49,6 +51,48 @@ pub(crate) fn the_api_server_accepts_converted_ingresses(cluster: &Cluster, pack
         "apply --dry-run=server -f {}",
         file.path().display()
     ));
+}
+
+/// The CRDs have the names of those of Envoy Gateway, but no schemas.
+pub(crate) fn the_api_server_accepts_converted_policies(cluster: &Cluster, package: &Package) {
+    let apply = |flags: &[&str], text: &str| {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        let arguments = [&["apply", "-f", file.path().to_str().unwrap()], flags].concat();
+        cluster.kubectl(&arguments).unwrap();
+    };
+    for kind in [
+        "Security",
+        "BackendTraffic",
+        "ClientTraffic",
+        "EnvoyExtension",
+    ] {
+        let plural = format!("{}policies", kind.to_lowercase());
+        let name = format!("{plural}.gateway.envoyproxy.io");
+        let version = json!({"name": "v1alpha1", "served": true, "storage": true,
+            "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}});
+        let definition = json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": name},
+            "spec": {"group": "gateway.envoyproxy.io", "scope": "Namespaced", "names": {"kind": format!("{kind}Policy"), "plural": plural}, "versions": [version]}});
+        apply(&[], &definition.to_string());
+        cluster
+            .kubectl(&["wait", "--for=condition=Established", "crd", &name])
+            .unwrap();
+    }
+    let policy = json!({"apiVersion": "gateway.envoyproxy.io/v1alpha1", "kind": "SecurityPolicy", "metadata": {"namespace": "legacy", "name": "staff"},
+        "spec": {"targetRefs": [{"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "name": "app"}], "basicAuth": {"users": {"name": "users"}}}});
+    apply(&[], &policy.to_string());
+    let mut command = cluster.command(package.programs.join("shardway"));
+    let output = command
+        .args(["migrate", "--from", "envoy-gateway"])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let manifests = String::from_utf8(output.stdout).unwrap();
+    assert!(
+        manifests.contains("shardway.dev") && manifests.contains("secretRef"),
+        "{manifests}"
+    );
+    apply(&["--dry-run=server"], &manifests);
 }
 
 pub(crate) fn only_ingresses_of_the_own_class_are_served(example: &Example<'_>) {
