@@ -308,3 +308,19 @@ fn a_mistake_in_an_action_is_an_error_also_without_its_route() {
         "{text}"
     );
 }
+
+#[test]
+fn a_note_about_the_config_map_of_ingress_nginx_appears_once() {
+    let ingress = |name: &str| {
+        format!("---\n{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: {name}}}, spec: {{rules: [{{host: {name}.test,
+          http: {{paths: [{{path: /, pathType: Prefix, backend: {{service: {{name: app, port: {{number: 80}}}}}}}}]}}}}]}}}}\n")
+    };
+    let config = "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: ingress-nginx-controller}, data: {allow-snippet-annotations: 'false'}}\n";
+    let output = run(&(ingress("a") + &ingress("b") + config), &[]);
+    let text = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(
+        text.matches("snippets are converted nevertheless").count(),
+        1,
+        "{text}"
+    );
+}

@@ -2,7 +2,7 @@
 
 use api::condition::{reasons, types};
 use api::ingress::ANNOTATION_PREFIX;
-use operator_ingress::Verdict;
+use operator_ingress::{Finding, Verdict};
 use operator_objects::spec::Ingress;
 use operator_objects::{Document, Problem};
 use operator_status::Defect;
@@ -52,12 +52,18 @@ pub(super) fn problems_and_notes(
         matches!(one.verdict, Verdict::Changed | Verdict::Ignored)
             || one.verdict == Verdict::Omitted && one.object != key
     });
-    let notes = noted.map(|one| {
-        api::Problem::invalid(format!("{}: {}", one.verdict.label(), one.message)).at(one.place())
-    });
-    let notes = notes.chain(replaced.into_iter().map(api::Problem::invalid));
-    let notes = notes.filter_map(|note| locate(note, false));
-    (problems, notes.collect())
+    let (own, of_config): (Vec<_>, Vec<_>) = noted.partition(|one| one.object == key);
+    let text =
+        |one: &Finding| api::Problem::invalid(format!("{}: {}", one.verdict.label(), one.message));
+    let own = own.iter().map(|one| text(one).at(one.place()));
+    let own = own.chain(replaced.into_iter().map(api::Problem::invalid));
+    let mut notes = Vec::from_iter(own.filter_map(|note| locate(note, false)));
+    // Each Ingress has these, so they stand at the ConfigMap, where equal notes become one.
+    notes.extend(of_config.iter().filter_map(|one| {
+        let note = text(one).at(format!("data[{}]", one.field));
+        locator.problem(one.object.clone(), &note, false)
+    }));
+    (problems, notes)
 }
 
 /// Whether requests fail whatever the platform permits. Certificates are rarely in a repository.

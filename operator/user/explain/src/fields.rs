@@ -31,8 +31,10 @@ pub struct Field {
 impl Field {
     /// `SecurityPolicy a/b (overrides)`.
     pub fn source(&self) -> String {
-        let annotations =
-            api::ingress::annotations_of(self.name).unwrap_or("the ConfigMap of ingress-nginx");
+        let annotations = match self.name {
+            "failover" | "failoverTo" => "canary",
+            name => api::ingress::annotations_of(name).unwrap_or("the ConfigMap of ingress-nginx"),
+        };
         match self.overrides {
             _ if self.from.source_ingress().is_some() => {
                 let has_default = ["requestBody", "timeouts"].contains(&self.name);
