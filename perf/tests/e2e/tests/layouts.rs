@@ -131,7 +131,7 @@ fn is_refused_until_calm(site: &Site, tenant: &str) {
     let is_closed = site.layout == Layout::OwnGateway && ["open", "client"].contains(&tenant);
     let refusal = if is_closed { "000 " } else { "429 1" };
     let mut in_progress = Vec::new();
-    wait_for(&format!("a refusal for {tenant}"), || {
+    wait_for(&format!("a reported refusal for {tenant}"), || {
         in_progress.push(site.send(tenant, "/delay/60000", 0));
         let responses = site.curl(
             tenant,
@@ -139,7 +139,10 @@ fn is_refused_until_calm(site: &Site, tenant: &str) {
             "%{http_code} %header{retry-after}",
             &format!("'{tenant}.test/[1-3]'"),
         );
-        responses.contains(&refusal.into()).then_some(())
+        responses.contains(&refusal.into()).then_some(())?;
+        // A busy operator reads only the newest report of a shard, so the refusals continue until it has seen one.
+        let status = site.up.shardway(&["get", "tenant", tenant, "-o", "json"]);
+        status.ok()?.contains("BudgetExceeded").then_some(())
     });
     assert_neighbour_is_served(site);
     drop(in_progress);
@@ -147,11 +150,6 @@ fn is_refused_until_calm(site: &Site, tenant: &str) {
     wait_at_most(TIMEOUT, "the release of the budget", || {
         (site.statuses(tenant, 443)[0] == "200").then_some(())
     });
-    wait_for_output(
-        &site.up,
-        &format!("get tenant {tenant} -o json"),
-        "BudgetExceeded",
-    );
 }
 
 fn gets_no_handshake(site: &Site, tenant: &str) {
