@@ -215,11 +215,16 @@ impl Snippet {
         snippet
     }
 
+    /// The lines for requests and responses, also those in blocks `if`.
+    pub(crate) fn header_lines(&self) -> impl Iterator<Item = &HeaderLine> {
+        let of_branches = self.branches.iter().flat_map(|branch| &branch.response);
+        self.request.iter().chain(&self.response).chain(of_branches)
+    }
+
     /// Whether a variable is in a header that nginx computes after the input headers and the rewrites.
     pub(crate) fn has_header_with(&self, variable: &Variable) -> bool {
-        let of_branches = self.branches.iter().flat_map(|branch| &branch.response);
-        let lines = self.request.iter().chain(&self.response).chain(of_branches);
-        let values = lines
+        let values = self
+            .header_lines()
             .filter(|line| line.source != Source::Input)
             .flat_map(|line| &line.value.0);
         let mut pieces = values.flat_map(|(_, text)| &text.0);

@@ -119,13 +119,7 @@ impl Authorizer {
             list(text, token)
         })
         .unwrap_or_default();
-        let of_branches = snippet.branches.iter().flat_map(|branch| &branch.response);
-        let used = snippet
-            .request
-            .iter()
-            .chain(&snippet.response)
-            .chain(of_branches)
-            .flat_map(HeaderLine::of_authorizer);
+        let used = snippet.header_lines().flat_map(HeaderLine::of_authorizer);
         let borrowed = BTreeSet::from_iter(used.filter(|name| {
             !response_headers
                 .iter()

@@ -55,13 +55,7 @@ impl Security {
             lists => (security.allow, security.deny) = lists,
         }
         // Shards leave these headers in the request, so the variable would have the client's value.
-        let of_branches = snippet.branches.iter().flat_map(|branch| &branch.response);
-        let lines = snippet
-            .request
-            .iter()
-            .chain(&snippet.response)
-            .chain(of_branches);
-        let mut borrowed = lines.flat_map(HeaderLine::of_authorizer);
+        let mut borrowed = snippet.header_lines().flat_map(HeaderLine::of_authorizer);
         if security.is_satisfied_by_any
             && borrowed.any(|name| matches!(name, "authorization" | "cookie"))
         {
