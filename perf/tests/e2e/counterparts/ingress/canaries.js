@@ -56,7 +56,7 @@ export const canaries = [
   // The total is at least 100.
   site('small-total', { 'canary-weight': 20, 'canary-weight-total': 20 }, [share('minority')]),
   site('empty', { ...byHeader, 'canary-weight': 50 }, [[always, main], share('none', 20)], { backend: 'empty' }),
-  // Without a balancer for the main Service, nobody looks for the canary.
+  // Without a balancer for the main Service, ingress-nginx does not look for the canary.
   site('empty-main', byHeader, [
     ['/', { lua, status: 503 }],
     [always, { lua, status: 503 }, { status: 200, because: 'a canary serves its requests also while the main Service has no endpoints' }],

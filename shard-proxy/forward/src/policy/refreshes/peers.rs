@@ -1,7 +1,7 @@
 //! Lets one shard of a Gateway call the issuer, and gives its result to the others.
 //!
 //! The key of a refresh selects an *arbiter* among the shards. The arbiter names the first shard that asks as the *caller*. The others then
-//! fetch the result from the caller. A shard that reaches nobody calls the issuer itself, so that no session depends on another shard.
+//! fetch the result from the caller. A shard that reaches no peer calls the issuer itself, so that no session depends on another shard.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::{Duration, Instant};
