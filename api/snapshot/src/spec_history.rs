@@ -11,12 +11,12 @@ use minicbor::{Decode, Decoder, Encode, Encoder};
 pub const BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Each trim sorts the tenants, so it frees this much more than necessary.
 const SLACK_BYTES: usize = 256 * 1024;
-/// An estimate for a change without its spec.
+/// An estimate for a change without its spec. It also covers the share of a tenant with only this change.
 const CHANGE_BYTES: usize = 256;
 /// Namespaces that have their own oldest revision. Above it, the older half raises that of all.
 const NAMESPACES_MAX: usize = 20_000;
 
-#[derive(Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 struct Change {
     #[n(0)]
     revision: Revision,
@@ -24,13 +24,20 @@ struct Change {
     key: ObjectKey,
     /// `None` if the revision has created the object.
     #[cbor(n(2), with = "minicbor::bytes")]
-    replaced: Option<Vec<u8>>,
+    replaced: Option<Box<[u8]>>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// Ordered by tenant, and then by revision.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct TenantChange {
+    tenant: Arc<TenantId>,
+    change: Change,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Share {
     bytes: usize,
-    changes: imbl::Vector<Arc<Change>>,
+    newest: Revision,
 }
 
 /// A clone costs O(1).
@@ -40,13 +47,15 @@ pub struct SpecHistory {
     since: Option<Revision>,
     /// The same for each namespace that has lost changes.
     trimmed: imbl::OrdMap<Name, Revision>,
-    shares: imbl::OrdMap<TenantId, Share>,
+    shares: imbl::OrdMap<Arc<TenantId>, Share>,
+    /// One set for all tenants. A list for each would need up to 3 KiB, also for a deleted tenant with few changes.
+    changes: imbl::OrdSet<Arc<TenantChange>>,
     bytes: usize,
 }
 
 impl Change {
     fn bytes(&self) -> usize {
-        CHANGE_BYTES + self.replaced.as_ref().map_or(0, Vec::len)
+        CHANGE_BYTES + self.replaced.as_ref().map_or(0, |spec| spec.len())
     }
 }
 
@@ -91,13 +100,10 @@ impl SpecHistory {
         revision: Revision,
         selects: impl Fn(&str) -> bool,
     ) -> BTreeMap<&ObjectKey, Option<&[u8]>> {
-        let later = self.shares.values().flat_map(|share| {
-            share
-                .changes
-                .iter()
-                .rev()
-                .take_while(|change| change.revision > revision)
-        });
+        let changed = self.shares.iter().filter(|(_, of)| of.newest > revision);
+        let later =
+            changed.flat_map(|(tenant, _)| self.changes_from(tenant, Revision(revision.0 + 1)));
+        let later = later.map(|of_tenant| &of_tenant.change);
         let mut later = Vec::from_iter(later.filter(|change| selects(&change.key.namespace)));
         // The last value of a key stays. A namespace can be in several shares, if its tenant has changed.
         later.sort_by_key(|change| std::cmp::Reverse(change.revision));
@@ -109,7 +115,7 @@ impl SpecHistory {
 
     /// The revisions that have changed an object, each with whether the object was new. Cost: O(history).
     pub fn revisions_of(&self, key: &ObjectKey) -> Vec<(Revision, bool)> {
-        let all = self.shares.values().flat_map(|share| &share.changes);
+        let all = self.changes.iter().map(|of_tenant| &of_tenant.change);
         let own = all.filter(|change| change.key == *key);
         Vec::from_iter(own.map(|change| (change.revision, change.replaced.is_none())))
     }
@@ -130,11 +136,11 @@ impl SpecHistory {
         replaced: Option<Vec<u8>>,
     ) {
         self.push(
-            tenant,
+            &tenant,
             Change {
                 revision,
                 key,
-                replaced,
+                replaced: replaced.map(Vec::into_boxed_slice),
             },
         );
         if self.bytes > BYTES_MAX {
@@ -142,11 +148,44 @@ impl SpecHistory {
         }
     }
 
-    fn push(&mut self, tenant: TenantId, change: Change) {
-        let share = self.shares.entry(tenant).or_default();
-        share.bytes += change.bytes();
-        self.bytes += change.bytes();
-        share.changes.push_back(Arc::new(change));
+    /// The changes of a tenant from a revision on, the oldest first.
+    fn changes_from<'a>(
+        &'a self,
+        tenant: &'a Arc<TenantId>,
+        revision: Revision,
+    ) -> impl Iterator<Item = &'a Arc<TenantChange>> {
+        let first = Change {
+            revision,
+            key: ObjectKey::new("", "", "", ""),
+            replaced: None,
+        };
+        let first = Arc::new(TenantChange {
+            tenant: Arc::clone(tenant),
+            change: first,
+        });
+        let later = self.changes.range(first..);
+        later.take_while(move |of_tenant| of_tenant.tenant == *tenant)
+    }
+
+    fn push(&mut self, tenant: &TenantId, change: Change) {
+        let known = self.shares.get_key_value(tenant);
+        let tenant = known.map_or_else(|| Arc::new(tenant.clone()), |(known, _)| Arc::clone(known));
+        let (bytes, revision) = (change.bytes(), change.revision);
+        let change = Arc::new(TenantChange {
+            tenant: Arc::clone(&tenant),
+            change,
+        });
+        if self.changes.insert(change).is_none() {
+            let share = self.shares.entry(tenant).or_default();
+            share.bytes += bytes;
+            share.newest = share.newest.max(revision);
+            self.bytes += bytes;
+        }
+    }
+
+    fn remove_oldest(&mut self, tenant: &Arc<TenantId>) -> Option<Arc<TenantChange>> {
+        let oldest = Arc::clone(self.changes_from(tenant, Revision(0)).next()?);
+        self.changes.remove(&oldest)
     }
 
     fn trim(&mut self) {
@@ -157,8 +196,9 @@ impl SpecHistory {
         );
         while self.bytes > BYTES_MAX - SLACK_BYTES
             && let Some((_, tenant)) = largest.pop()
+            && let Some(TenantChange { change: oldest, .. }) =
+                self.remove_oldest(&tenant).as_deref()
             && let Some(share) = self.shares.get_mut(&tenant)
-            && let Some(oldest) = share.changes.pop_front()
         {
             share.bytes -= oldest.bytes();
             self.bytes -= oldest.bytes();
@@ -167,7 +207,7 @@ impl SpecHistory {
                 .entry(oldest.key.namespace.clone())
                 .or_default();
             *known = oldest.revision.max(*known);
-            match share.changes.is_empty() {
+            match share.bytes == 0 {
                 true => drop(self.shares.remove(&tenant)),
                 false => largest.push((share.bytes, tenant)),
             }
@@ -187,10 +227,11 @@ impl<C> Encode<C> for SpecHistory {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), minicbor::encode::Error<W::Error>> {
-        let shares = self.shares.iter().map(|(tenant, share)| {
+        let shares = self.shares.keys().map(|tenant| {
+            let changes = self.changes_from(tenant, Revision(0));
             (
-                tenant,
-                Vec::from_iter(share.changes.iter().map(Arc::as_ref)),
+                &**tenant,
+                Vec::from_iter(changes.map(|of_tenant| &of_tenant.change)),
             )
         });
         encoder
@@ -215,7 +256,7 @@ impl<'b, C> Decode<'b, C> for SpecHistory {
         for (tenant, changes) in shares {
             changes
                 .into_iter()
-                .for_each(|change| history.push(tenant.clone(), change));
+                .for_each(|change| history.push(&tenant, change));
         }
         Ok(history)
     }
@@ -224,6 +265,32 @@ impl<'b, C> Decode<'b, C> for SpecHistory {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_tenant_keeps_its_changes_in_the_order_of_their_revisions() {
+        let mut history = SpecHistory::starting_at(Revision(1));
+        let key = |namespace, name| Kind::HttpRoute.object(namespace, name);
+        let changes = [
+            (2, "b", "z", None),
+            (3, "a", "y", None),
+            (4, "b", "x", Some(vec![4])),
+            (4, "b", "x", Some(vec![4])),
+            (5, "b", "x", Some(vec![5])),
+        ];
+        for (revision, namespace, name, replaced) in changes {
+            let tenant = TenantId::Namespace(namespace.into());
+            history.record(Revision(revision), tenant, key(namespace, name), replaced);
+        }
+        assert_eq!(history.bytes(), 4 * CHANGE_BYTES + 2);
+        let at = |revision| {
+            let specs = history.at(Revision(revision), |_| true).into_iter();
+            Vec::from_iter(specs.map(|(key, spec)| (key.name.as_str(), spec.map(|of| of[0]))))
+        };
+        assert_eq!(at(1), [("y", None), ("x", Some(4)), ("z", None)]);
+        assert_eq!(at(3), [("x", Some(4))]);
+        assert_eq!(at(4), [("x", Some(5))]);
+        assert_eq!(at(u64::MAX), []);
+    }
 
     #[test]
     fn a_busy_tenant_displaces_only_its_own_changes() {
