@@ -27,7 +27,8 @@ pub type Histories = BTreeMap<TenantId, Arc<History>>;
 /// The usage of one tenant.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct History {
-    days: BTreeMap<i64, UsageCounts>,
+    /// Ascending. A map would need 700 bytes for the one day of a short-lived tenant.
+    days: Vec<(i64, UsageCounts)>,
     counted: Vec<(ShardId, MeterReading)>,
     since: Timestamp,
 }
@@ -41,9 +42,20 @@ pub struct UsageLedger {
 }
 
 impl History {
-    /// The days with traffic in a range, which must not be reversed.
+    /// The days with traffic in a range.
     pub fn days(&self, range: RangeInclusive<i64>) -> impl Iterator<Item = (i64, UsageCounts)> {
-        self.days.range(range).map(|(day, counts)| (*day, *counts))
+        let days = self.days.iter().copied();
+        days.filter(move |(day, _)| range.contains(day))
+    }
+
+    fn day_mut(&mut self, day: i64) -> &mut UsageCounts {
+        let found = self.days.binary_search_by_key(&day, |(other, _)| *other);
+        let at = found.unwrap_or_else(|at| {
+            self.days.reserve_exact(1);
+            self.days.insert(at, (day, UsageCounts::default()));
+            at
+        });
+        &mut self.days[at].1
     }
 
     /// The sum of [`History::days`].
@@ -69,11 +81,12 @@ impl History {
         if of_shard.len() >= METERS_MAX {
             self.counted.remove(of_shard[0]);
         }
+        self.counted.reserve_exact(1);
         self.counted.push((shard, reading));
     }
 
     fn newest_period(&self) -> Option<i64> {
-        self.days.keys().next_back().copied().map(period_of)
+        self.days.last().map(|(day, _)| period_of(*day))
     }
 
     fn period(&self, first_day: i64) -> Option<UsagePeriod> {
@@ -100,11 +113,11 @@ impl History {
             }
         }
         // The oldest days contain the totals from before the loss.
-        for counts in self.days.values_mut() {
+        for (_, counts) in &mut self.days {
             (*counts, counted_twice) = (counts.since(counted_twice), counted_twice.since(*counts));
         }
         for (day, counts) in &earlier.days {
-            *self.days.entry(*day).or_default() += *counts;
+            *self.day_mut(*day) += *counts;
         }
         self.since = earlier.since;
     }
@@ -122,7 +135,9 @@ impl UsageLedger {
                 if history.newest_period() < Some(first_day) {
                     (history.counted, history.since) = (period.counted, period.history_since);
                 }
-                history.days.extend(period.days);
+                for (day, counts) in period.days {
+                    *history.day_mut(day) = counts;
+                }
             }
         }
         ledger
@@ -157,7 +172,7 @@ impl UsageLedger {
                 .into_iter()
                 .chain([period_of(today)]),
         );
-        *history.days.entry(today).or_default() += new;
+        *history.day_mut(today) += new;
         history.set_counted(shard, reading);
     }
 
@@ -171,7 +186,7 @@ impl UsageLedger {
             {
                 let (history, changed) = self.change(tenant, saved.since);
                 history.prepend(saved);
-                changed.extend(history.days.keys().copied().map(period_of));
+                changed.extend(history.days.iter().map(|(day, _)| period_of(*day)));
             }
         }
     }
@@ -182,13 +197,13 @@ impl UsageLedger {
         let expired = self
             .histories
             .iter()
-            .filter(|(_, history)| history.days.keys().next() < Some(&first));
+            .filter(|(_, history)| history.days.first().is_none_or(|(day, _)| *day < first));
         for tenant in Vec::from_iter(expired.map(|(tenant, _)| tenant.clone())) {
             let (history, changed) = self.change(&tenant, now);
             changed.extend(
                 history
                     .days
-                    .extract_if(..first, |_, _| true)
+                    .extract_if(.., |(day, _)| *day < first)
                     .map(|(day, _)| period_of(day)),
             );
             if history.days.is_empty() {
