@@ -62,6 +62,8 @@ pub struct ShardStatus {
     pub ready: bool,
     /// Number of facts.
     pub facts: usize,
+    /// Number of Gateways with a socket that cannot be opened.
+    pub unbound_gateways: usize,
     /// Number of gaps and wrong hashes since the start.
     pub resyncs: u64,
     /// The shard has received all changes that were committed before this time. `None` until an operator has confirmed that.
@@ -188,6 +190,7 @@ impl<P: Plane> Shard<P> {
         ShardStatus {
             ready: self.synced,
             facts: self.facts.len(),
+            unbound_gateways: self.unbound.len(),
             resyncs: self.resyncs,
             current_at: None,
         }

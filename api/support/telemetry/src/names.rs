@@ -162,6 +162,8 @@ metrics! {
         "Highest revision that the shard serves.";
     TABLE_GATEWAYS = "shardway_proxy_table_gateways", "shardway.proxy.table.gateways", "{gateway}",
         "Gateways that the shard serves.";
+    TABLE_UNBOUND = "shardway_proxy_table_unbound_gateways", "shardway.proxy.table.unbound_gateways", "{gateway}",
+        "Gateways with a port that the shard cannot open. The shard tries again each second.";
     TABLE_ACTIVATED = "shardway_proxy_table_activated_timestamp_seconds", "shardway.proxy.table.activated.timestamp", "s",
         "Unix time of the last swap or removal of a Gateway's table; 0 before the first.";
     STREAM_RESYNCS = "shardway_proxy_stream_resyncs", "shardway.proxy.stream.resyncs", "{resync}",

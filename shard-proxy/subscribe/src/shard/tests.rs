@@ -389,11 +389,12 @@ async fn sockets_are_bound_without_a_message_when_the_cause_of_a_failure_is_gone
     assert_eq!(test.facts(&[binding(&web(), 80, 3000)]).await, [""; 0]);
     assert_eq!(bind_again(&mut test).await, [""; 0]);
     assert_eq!(test.serving(), Some((5, 1, vec![2000])));
+    assert_eq!(test.shard.status().unbound_gateways, 1);
     *test.shard.plane.lacks_descriptors.lock() = false;
     assert_eq!(bind_again(&mut test).await, ["prepared 6"]);
     assert_eq!(test.serving(), Some((5, 1, vec![3000])));
     assert_eq!(bind_again(&mut test).await, [""; 0]);
-    assert!(test.shard.unbound.is_empty());
+    assert_eq!(test.shard.status().unbound_gateways, 0);
 }
 
 #[tokio::test]
