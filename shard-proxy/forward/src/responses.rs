@@ -99,7 +99,8 @@ impl ResponseCounters {
         }
     }
 
-    #[cold]
+    /// Most requests of a quiet tenant are the first of their rule in a report.
+    #[inline(never)]
     fn count_first<B: Any + Send + Sync>(
         &mut self,
         key: (usize, u64),

@@ -1,4 +1,4 @@
-//! The memory that a request has read, so that the next one can load all of it at once.
+//! The memory that the next request of a tenant will probably read, so that the CPU can load all of it at once.
 //!
 //! A request follows about 30 pointers in a row, from its connection to its endpoint. If its tenant was quiet for a while, each step misses
 //! the CPU's caches, and the next one cannot begin earlier. With all addresses at hand, the CPU loads them side by side.
@@ -15,13 +15,14 @@ use crate::table::SubTable;
 const LINE_BYTES: usize = 64;
 /// Lines of one value. A request reads little of a longer one.
 const LINES_MAX: usize = 12;
-/// A request without policies has fewer values. Further ones are ignored.
+const _: () = assert!(LINES_MAX < LINE_BYTES);
+/// A request adds fewer values. Further ones are ignored.
 const VALUES_MAX: usize = 44;
 
 /// The addresses of some values.
 #[derive(Debug, Clone)]
 pub struct Footprint {
-    /// For each value: the address of its first line, plus its number of lines.
+    /// For each value: the address of its first line, with its number of lines in the lowest six bits.
     values: [usize; VALUES_MAX],
     len: usize,
 }
@@ -93,7 +94,7 @@ impl<B> SubTable<B> {
 
 fn add_host<'m, V>(map: &'m HostMap<V>, host: &str, footprint: &mut Footprint) -> Option<&'m V> {
     let Some((name, value)) = map.exact.entry(host) else {
-        return map.get(host);
+        return map.get(host).inspect(|value| footprint.add(*value));
     };
     footprint.add(value);
     footprint.add(&**name);
@@ -122,8 +123,8 @@ impl<B> Rule<B> {
         footprint.add(&*self.counters);
     }
 
-    /// Starts to load the parts that a request reads one after the other. No footprint has them, because the next request of a tenant is
-    /// often for another rule.
+    /// Starts to load the parts that a request reads one after the other. A footprint covers one rule, and the next request often
+    /// matches another. The caller reads the first line of the matches at once.
     #[inline]
     pub(crate) fn prefetch_parts(&self) {
         prefetch_line(self.matches.as_ptr().addr() + LINE_BYTES);

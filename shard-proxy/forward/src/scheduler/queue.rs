@@ -20,8 +20,10 @@ const WAIT_MAX: Duration = Duration::from_millis(100);
 const OVERLOAD_AFTER: Duration = Duration::from_millis(500);
 /// Most credit that a tenant can save, in quanta.
 const CREDIT_QUANTA_MAX: i64 = 2;
-/// A footprint is replaced after this many pauses, because connections and tables change. To collect one costs half of what one use saves.
+/// A footprint is replaced after this many active intervals of the scheduler, because connections and tables change. To collect one costs half of what one use saves.
 const FOOTPRINT_USES: u8 = 16;
+/// The active intervals of a new queue before its first footprint. The queue of a guest often ends with one short connection.
+const FOOTPRINT_DELAY: u8 = 2;
 
 /// One tenant on one worker.
 pub(crate) struct TenantQueue {
@@ -46,7 +48,7 @@ pub(crate) struct TenantQueue {
     as_guest: Cell<RequestCounts>,
     /// Held while one of its computations is on the thread of [`Self::offload`]. Bounded by its connections.
     pub(super) offloading: tokio::sync::Mutex<()>,
-    /// The addresses that a recent request of this tenant has read.
+    /// The addresses that the next request of this tenant will probably read.
     footprint: RefCell<Footprint>,
     footprint_uses_left: Cell<u8>,
 }
@@ -79,7 +81,7 @@ impl TenantQueue {
             as_guest: Cell::default(),
             offloading: tokio::sync::Mutex::default(),
             footprint: RefCell::default(),
-            footprint_uses_left: Cell::default(),
+            footprint_uses_left: Cell::new(FOOTPRINT_DELAY),
         })
     }
 
