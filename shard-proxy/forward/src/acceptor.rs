@@ -7,7 +7,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::net::{SocketFlags, acceptfrom_with};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
-use tokio::net::TcpStream;
+
+use crate::tcp_socket::TcpSocket;
 
 /// A listening socket.
 ///
@@ -30,7 +31,7 @@ impl Acceptor {
     }
 
     /// Waits for the next connection. Cancel safe.
-    pub(crate) async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
+    pub(crate) async fn accept(&self) -> io::Result<(TcpSocket, SocketAddr)> {
         loop {
             // Unlike `readable`, this uses the task's budget, so a flood of connections cannot keep the worker.
             let mut readiness = std::future::poll_fn(|cx| self.0.poll_read_ready(cx)).await?;
@@ -46,11 +47,11 @@ impl Acceptor {
     }
 
     /// Fails with `WouldBlock` if no connection is queued.
-    pub(crate) fn accept_queued(&self) -> io::Result<(TcpStream, SocketAddr)> {
+    pub(crate) fn accept_queued(&self) -> io::Result<(TcpSocket, SocketAddr)> {
         let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
         let (socket, peer) = acceptfrom_with(self.listener(), flags)?;
         let peer = peer.ok_or(io::ErrorKind::ConnectionAborted)?.try_into()?;
-        Ok((TcpStream::from_std(socket.into())?, peer))
+        Ok((TcpSocket::accepted(socket.into())?, peer))
     }
 
     fn is_queue_empty(&self) -> bool {

@@ -25,7 +25,6 @@ use rustls::ServerConfig;
 use rustls::server::Accepted;
 use rustls_pki_types::CertificateDer;
 use tokio::io::AsyncRead;
-use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::server::{StartHandshake, TlsStream};
 
@@ -38,6 +37,7 @@ use crate::http1_connection::Http1Connection;
 use crate::log;
 use crate::stream::{ClientStream, first_bytes};
 use crate::streams::Streams;
+use crate::tcp_socket::TcpSocket;
 use crate::timer::Timer;
 use crate::tls::TlsAction;
 use crate::transport::{HttpVersion, Transport};
@@ -52,7 +52,7 @@ const FIRST_BYTE_MIN: Duration = Duration::from_secs(1);
 pub(crate) fn serve(
     open: OpenConnection,
     mut client: Client,
-    mut stream: TcpStream,
+    mut stream: TcpSocket,
 ) -> impl Future<Output = ()> {
     async move {
         let policy = client
@@ -67,7 +67,8 @@ pub(crate) fn serve(
             Some(policy) => match Box::pin(port_policy::admit(&mut client, &mut stream, &policy))
                 .await
             {
-                Ok(counted) => counted,
+                // Boxed, because each connection would have room for it.
+                Ok(counted) => counted.map(Box::new),
                 Err(cause) if cause.is_logged() => {
                     return client
                         .worker
@@ -109,7 +110,7 @@ pub(crate) fn serve(
 }
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
-async fn serve_tls(client: &Client, mut stream: TcpStream) -> Result<(), ConnectionFailure> {
+async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), ConnectionFailure> {
     let deadline = Instant::now() + client.port_config().tls_handshake_timeout;
     let reading = tokio::time::timeout_at(deadline, read_hello(&mut stream));
     let Hello {
@@ -223,8 +224,8 @@ async fn handshake(
     deadline: Instant,
     accepted: Result<Accepted, Refusal>,
     config: Arc<ServerConfig>,
-    mut stream: TcpStream,
-) -> Result<TlsStream<TcpStream>, ConnectionFailure> {
+    mut stream: TcpSocket,
+) -> Result<TlsStream<TcpSocket>, ConnectionFailure> {
     let accepted = match accepted {
         Ok(accepted) => accepted,
         Err(refusal) => return Err(refusal.send(&mut stream).await),
@@ -327,7 +328,7 @@ async fn phase_lasts(socket: &Socket, phase: Phase, time: Duration) {
 mod tests {
     use super::*;
 
-    fn size_of_future<F: Future>(_: fn(OpenConnection, Client, TcpStream) -> F) -> usize {
+    fn size_of_future<F: Future>(_: fn(OpenConnection, Client, TcpSocket) -> F) -> usize {
         size_of::<F>()
     }
 
@@ -336,6 +337,7 @@ mod tests {
         let bytes = size_of_future(serve);
         assert!(bytes <= 640, "{bytes}");
         // With the counts of an `Rc`, each fits the allocator's blocks of 256 bytes.
-        assert!(size_of::<Connection>().max(size_of::<Http1Connection>()) <= 240);
+        let sizes = [size_of::<Connection>(), size_of::<Http1Connection>()];
+        assert!(sizes.iter().all(|bytes| *bytes <= 240), "{sizes:?}");
     }
 }

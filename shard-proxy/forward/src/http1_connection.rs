@@ -39,8 +39,8 @@ struct State {
     head: Search,
     /// The body of the current request.
     body: Decoder,
-    /// Number of requests so far.
-    requests: u64,
+    /// Number of requests so far. It wraps.
+    requests: u32,
     /// Whether an endpoint may still receive the rest of the body.
     has_reader: bool,
     /// The task that receives the body, while it waits for the client.
@@ -128,7 +128,7 @@ impl Http1Connection {
         let mut state = self.0.borrow_mut();
         state.body = Decoder::new(length);
         state.has_reader = true;
-        state.requests += 1;
+        state.requests = state.requests.wrapping_add(1);
         ClientBody {
             client: Rc::clone(self),
             request: state.requests,
@@ -206,6 +206,12 @@ impl Http1Connection {
 
     pub(crate) fn probe(&self) -> TcpProbe {
         TcpProbe::of(self.0.borrow_mut().stream.transport().socket())
+    }
+
+    /// See [`crate::tcp_socket::TcpSocket::is_in_first_window`].
+    pub(crate) fn is_in_first_window(&self) -> bool {
+        let stream = &mut self.0.borrow_mut().stream;
+        stream.transport().socket().is_in_first_window()
     }
 
     /// Announces that the connection is shut down right after the current response.
@@ -321,7 +327,7 @@ impl MessageStream for &Http1Connection {
 pub(crate) struct ClientBody {
     client: Rc<Http1Connection>,
     /// The number of the request.
-    request: u64,
+    request: u32,
 }
 
 impl ClientBody {

@@ -79,6 +79,7 @@ mod span;
 mod stats;
 mod stream;
 mod streams;
+mod tcp_socket;
 mod tcp_state;
 mod throttle;
 mod ticket_secret;

@@ -7,7 +7,6 @@ use std::rc::{Rc, Weak};
 use std::time::{Duration, Instant};
 
 use socket2::SockRef;
-use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 
 use crate::acceptor::Acceptor;
@@ -16,6 +15,7 @@ use crate::connection;
 use crate::context::{
     Client, CloseMode, OpenConnection, Phase, Socket, SocketSpec, TerminatedTls, Worker,
 };
+use crate::tcp_socket::TcpSocket;
 
 /// Connections that a socket accepts in one turn of its tenant.
 const ACCEPT_BATCH: usize = 16;
@@ -155,7 +155,7 @@ async fn accept_batch(
 
 /// Serves a connection, or closes it at once if a limit is reached. A socket on `::`
 /// reports IPv4 clients with mapped addresses; all later code gets the plain IPv4 address.
-fn admit(worker: &Rc<Worker>, socket: &Rc<Socket>, stream: TcpStream, peer: SocketAddr) {
+fn admit(worker: &Rc<Worker>, socket: &Rc<Socket>, stream: TcpSocket, peer: SocketAddr) {
     let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
     match OpenConnection::admit(worker, socket, peer) {
         Ok(open) => {

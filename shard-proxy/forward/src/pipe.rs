@@ -7,8 +7,8 @@ use std::task::{Context, Poll, ready};
 
 use rustix::io::{Errno, read, write};
 use rustix::pipe::{PipeFlags, SpliceFlags, pipe_with, splice};
-use tokio::io::Interest;
-use tokio::net::TcpStream;
+
+use crate::tcp_socket::TcpSocket;
 
 /// Maximum content of a pipe, bytes. The kernel keeps it in memory.
 const PIPE_BYTES: usize = 64 * 1024;
@@ -67,53 +67,36 @@ impl Pipe {
     pub(crate) fn poll_fill(
         &mut self,
         cx: &mut Context<'_>,
-        from: &TcpStream,
+        from: &mut TcpSocket,
         max: u64,
     ) -> Poll<io::Result<usize>> {
         debug_assert!(self.is_empty());
         let max = usize::try_from(max).map_or(PIPE_BYTES, |max| max.min(PIPE_BYTES));
-        loop {
-            ready!(from.poll_read_ready(cx))?;
-            let moved = from.try_io(Interest::READABLE, || {
-                match splice(from, None, &self.writer, None, max, FLAGS) {
-                    // It also stops at urgent data, which only a read passes.
-                    Ok(0) | Err(Errno::AGAIN) => {
-                        let mut bytes = [0; 256];
-                        let count = read(from, &mut bytes[..max.min(256)])?;
-                        Ok(write(&self.writer, &bytes[..count])?)
-                    }
-                    moved => Ok(moved?),
+        self.length = ready!(from.poll_read_with(cx, |from, _| {
+            match splice(from, None, &self.writer, None, max, FLAGS) {
+                // It also stops at urgent data, which only a read passes.
+                Ok(0) | Err(Errno::AGAIN) => {
+                    let mut bytes = [0; 256];
+                    let count = read(from, &mut bytes[..max.min(256)])?;
+                    Ok(write(&self.writer, &bytes[..count])?)
                 }
-            });
-            match moved {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                moved => {
-                    self.length = *moved.as_ref().unwrap_or(&0);
-                    return Poll::Ready(moved);
-                }
+                moved => Ok(moved?),
             }
-        }
+        }))?;
+        Poll::Ready(Ok(self.length))
     }
 
     /// Sends a part of the content, which must not be empty.
     pub(crate) fn poll_drain(
         &mut self,
         cx: &mut Context<'_>,
-        to: &TcpStream,
+        to: &mut TcpSocket,
     ) -> Poll<io::Result<usize>> {
-        loop {
-            ready!(to.poll_write_ready(cx))?;
-            let moved = to.try_io(Interest::WRITABLE, || {
-                Ok(splice(&self.reader, None, to, None, self.length, FLAGS)?)
-            });
-            match moved {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                moved => {
-                    self.length -= *moved.as_ref().unwrap_or(&0);
-                    return Poll::Ready(moved);
-                }
-            }
-        }
+        let moved = ready!(to.poll_write_with(cx, |to| {
+            Ok(splice(&self.reader, None, to, None, self.length, FLAGS)?)
+        }))?;
+        self.length -= moved;
+        Poll::Ready(Ok(moved))
     }
 }
 

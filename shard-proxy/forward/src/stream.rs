@@ -176,7 +176,7 @@ impl ClientStream {
 
     /// Whether it accepts the content of a pipe: TLS must encrypt it.
     pub(crate) fn can_splice(&self) -> bool {
-        matches!(self.inner, Transport::Tcp(_))
+        self.inner.can_splice()
     }
 
     /// Sends a part of the pipe's content. Only if [`ClientStream::can_splice`].
@@ -186,10 +186,7 @@ impl ClientStream {
         pipe: &mut Pipe,
     ) -> Poll<io::Result<usize>> {
         ready!(self.writes.poll_ready(cx));
-        let written = match &self.inner {
-            Transport::Tcp(stream) => pipe.poll_drain(cx, stream),
-            Transport::Tls(_) => Poll::Ready(Err(io::ErrorKind::Unsupported.into())),
-        };
+        let written = pipe.poll_drain(cx, self.inner.for_splice()?);
         self.count_written(&written);
         self.poll_limited(cx, written)
     }

@@ -1,10 +1,10 @@
 //! What the kernel knows about the peer of a TCP connection. A socket accepts bytes long before they arrive.
 
+use std::net::TcpStream;
 use std::os::fd::{AsRawFd, RawFd};
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
-use tokio::net::TcpStream;
 
 use crate::timer::Timer;
 

@@ -2,12 +2,14 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll};
+use std::time::Duration;
 
-use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
-use tokio::net::TcpStream;
+use rustix::net::{SendFlags, sockopt};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsStream;
+
+use crate::tcp_socket::TcpSocket;
 
 /// The HTTP version of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,9 +20,9 @@ pub(crate) enum HttpVersion {
 
 /// A connection to a client or an endpoint.
 pub(crate) enum Transport {
-    Tcp(TcpStream),
+    Tcp(TcpSocket),
     /// Boxed, because the state of a TLS session is large.
-    Tls(Box<TlsStream<TcpStream>>),
+    Tls(Box<TlsStream<TcpSocket>>),
 }
 
 impl Transport {
@@ -35,15 +37,20 @@ impl Transport {
         }
     }
 
-    /// The stream, if it does not use TLS.
-    pub(crate) fn plain(&self) -> Option<&TcpStream> {
+    /// Whether `splice` works. It does not with TLS, which encrypts in this process.
+    pub(crate) fn can_splice(&self) -> bool {
+        matches!(self, Self::Tcp(_))
+    }
+
+    /// The socket for a pipe. Fails unless [`Self::can_splice`].
+    pub(crate) fn for_splice(&mut self) -> io::Result<&mut TcpSocket> {
         match self {
-            Self::Tcp(stream) => Some(stream),
-            Self::Tls(_) => None,
+            Self::Tcp(socket) => Ok(socket),
+            Self::Tls(_) => Err(io::ErrorKind::Unsupported.into()),
         }
     }
 
-    pub(crate) fn socket(&self) -> &TcpStream {
+    pub(crate) fn socket(&self) -> &TcpSocket {
         match self {
             Self::Tcp(stream) => stream,
             Self::Tls(stream) => stream.get_ref().0,
@@ -55,7 +62,7 @@ impl Transport {
     pub(crate) fn hold_until_shutdown(&self) {
         if let Self::Tls(_) = self {
             // A failure costs only more packets.
-            let _ = rustix::net::sockopt::set_tcp_cork(self.socket(), true);
+            let _ = sockopt::set_tcp_cork(&**self.socket(), true);
         }
     }
 
@@ -66,23 +73,15 @@ impl Transport {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let Self::Tcp(stream) = &*self else {
-            return Pin::new(self).poll_write_vectored(cx, slices);
-        };
-        let flags = libc::MSG_MORE | libc::MSG_NOSIGNAL;
-        let send = || SockRef::from(stream).send_vectored_with_flags(slices, flags);
-        loop {
-            ready!(stream.poll_write_ready(cx))?;
-            match stream.try_io(Interest::WRITABLE, send) {
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                written => return Poll::Ready(written),
-            }
+        match self {
+            Self::Tcp(socket) => socket.poll_send(cx, slices, SendFlags::MORE),
+            Self::Tls(_) => Pin::new(self).poll_write_vectored(cx, slices),
         }
     }
 
     /// Makes the close of the connection a reset, so that the peer does not mistake the received bytes for a complete response.
     pub(crate) fn reset_on_close(&self) {
-        if let Err(error) = self.socket().set_zero_linger() {
+        if let Err(error) = sockopt::set_socket_linger(&**self.socket(), Some(Duration::ZERO)) {
             tracing::debug!(%error, "the connection cannot be reset");
         }
     }

@@ -3,6 +3,7 @@
 mod copy;
 
 use std::future::Future;
+use std::net::TcpStream;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +13,6 @@ use api_snapshot::backend_settings::HashKey;
 use bytes::BytesMut;
 use shard_proxy_table::StreamRule;
 use socket2::SockRef;
-
-use tokio::net::TcpStream;
 
 use self::copy::{Copy, CopyError};
 use crate::GatewayTable;
@@ -393,6 +392,7 @@ mod tests {
     use crate::context::{OpenConnection, Socket, TerminatedTls, Worker};
     use crate::memory::Pressure;
     use crate::shares::Shares;
+    use crate::tcp_socket::TcpSocket;
 
     /// A client that always has another byte. As a socket does, it uses the budget of the task.
     struct Busy(TcpStream);
@@ -437,11 +437,11 @@ mod tests {
     async fn a_tunnel_that_is_never_idle_ends_with_its_gateway() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let mut upstream = Transport::Tcp(TcpStream::connect(address).await.unwrap());
+        let mut upstream = Transport::Tcp(TcpSocket::connect(address).await.unwrap());
         let (mut endpoint, peer) = listener.accept().unwrap();
         // Reads everything, so that writes never wait.
         std::thread::spawn(move || io::copy(&mut endpoint, &mut io::sink()));
-        let mut stream = Busy(TcpStream::connect(address).await.unwrap());
+        let mut stream = Busy(TcpStream::connect(address).unwrap());
         let config = Arc::new(ForwardConfig::new(peer.ip()));
         let worker = Worker::new(
             0,

@@ -6,10 +6,10 @@ use bytes::{BufMut, BytesMut};
 use rustls::server::{Accepted, Acceptor};
 use rustls::{Error, PeerIncompatible};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use crate::cause::{ConnectionCause, ConnectionFailure};
 use crate::peer_certificate::plain_reason;
+use crate::tcp_socket::TcpSocket;
 
 /// Size of a read. Nearly all ClientHellos fit. rustls buffers little more than one record of 16 KiB before it parses it.
 const READ_BYTES: usize = 4096;
@@ -36,7 +36,7 @@ pub(super) struct Refusal {
 
 impl Refusal {
     /// Sends the alert. Returns the failure for the log.
-    pub(super) async fn send(self, stream: &mut TcpStream) -> ConnectionFailure {
+    pub(super) async fn send(self, stream: &mut TcpSocket) -> ConnectionFailure {
         let _ = stream.write_all(&self.alert).await;
         failure(io::Error::other(self.error))
     }
@@ -46,7 +46,7 @@ impl Refusal {
 ///
 /// # Errors
 /// If the client leaves, or sends something else; it then gets an alert.
-pub(super) async fn read_hello(stream: &mut TcpStream) -> Result<Hello, ConnectionFailure> {
+pub(super) async fn read_hello(stream: &mut TcpSocket) -> Result<Hello, ConnectionFailure> {
     let mut acceptor = Acceptor::default();
     let mut bytes = BytesMut::with_capacity(READ_BYTES);
     loop {
@@ -155,7 +155,7 @@ fn take_vector<'a>(bytes: &mut &'a [u8], width: usize) -> Option<&'a [u8]> {
 }
 
 /// Tells the client that no listener takes its server name.
-pub(super) async fn refuse_server_name(stream: &mut TcpStream) {
+pub(super) async fn refuse_server_name(stream: &mut TcpSocket) {
     let _ = stream.write_all(&UNRECOGNIZED_NAME).await;
 }
 

@@ -1,26 +1,28 @@
 //! Applies the ClientPolicy of a port to a new connection, before TLS or HTTP begin.
 
 use std::collections::btree_map::Entry;
+use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use api_snapshot::config::ProxyProtocol;
+use rustix::io::Errno;
 use rustix::net::{RecvFlags, recv};
 use shard_proxy_table::ClientPolicy;
-use tokio::io::{AsyncReadExt, Interest};
-use tokio::net::TcpStream;
+use tokio::io::AsyncReadExt;
 
 use super::proxy_header::{HEADER_BYTES_MAX, Parsed, parse};
 use crate::cause::ConnectionCause;
 use crate::config::ForwardConfig;
 use crate::context::{Client, client_network};
 use crate::gateway::Gateway;
+use crate::tcp_socket::TcpSocket;
 
 /// Sets the limits of a connection, and replaces its peer by the client in its PROXY header.
 pub(super) async fn admit(
     client: &mut Client,
-    stream: &mut TcpStream,
+    stream: &mut TcpSocket,
     policy: &ClientPolicy,
 ) -> Result<Option<CountedConnection>, ConnectionCause> {
     let mut config = ForwardConfig::clone(&client.worker.config);
@@ -41,7 +43,7 @@ pub(super) async fn admit(
 
 async fn proxied_client(
     client: &Client,
-    stream: &mut TcpStream,
+    stream: &mut TcpSocket,
     protocol: &ProxyProtocol,
 ) -> Result<Option<(SocketAddr, u16)>, ConnectionCause> {
     let parsed = if protocol
@@ -68,27 +70,28 @@ async fn proxied_client(
 }
 
 /// Consumes a header and nothing else. The other bytes stay in the socket, so that TLS, HTTP and tunnels need no buffer for them.
-async fn read_header(stream: &mut TcpStream) -> io::Result<Parsed> {
-    loop {
-        let is_closed = stream.ready(Interest::READABLE).await?.is_read_closed();
-        let peeked = stream.try_io(Interest::READABLE, || {
+async fn read_header(stream: &mut TcpSocket) -> io::Result<Parsed> {
+    let parsed = poll_fn(|cx| {
+        stream.poll_read_with(cx, |socket, event| {
+            let is_closed = event.ready().is_read_closed();
             let mut bytes = [0; HEADER_BYTES_MAX];
-            let (count, _) = recv(&*stream, &mut bytes, RecvFlags::PEEK)?;
+            let (count, _) = match recv(socket, &mut bytes, RecvFlags::PEEK) {
+                Err(Errno::AGAIN) if is_closed => (0, 0),
+                peeked => peeked?,
+            };
             match parse(&bytes[..count]) {
                 _ if count == 0 => Err(ErrorKind::UnexpectedEof.into()),
                 // This clears the readiness, so the next wait ends only with more bytes.
                 Parsed::Incomplete if !is_closed => Err(ErrorKind::WouldBlock.into()),
                 parsed => Ok(parsed),
             }
-        });
-        match peeked {
-            Err(error) if error.kind() == ErrorKind::WouldBlock && !is_closed => {}
-            Ok(Parsed::Header { length, .. }) => {
-                return stream.read_exact(&mut vec![0; length]).await.and(peeked);
-            }
-            _ => return peeked,
-        }
+        })
+    })
+    .await?;
+    if let Parsed::Header { length, .. } = parsed {
+        stream.read_exact(&mut vec![0; length]).await?;
     }
+    Ok(parsed)
 }
 
 /// Counts a connection for `limits.connectionsPerClient` until it is dropped.

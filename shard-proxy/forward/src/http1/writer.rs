@@ -50,11 +50,11 @@ pub(crate) trait MessageStream: AsyncWrite + Unpin {
 
 impl MessageStream for Transport {
     fn can_splice(&self) -> bool {
-        self.plain().is_some()
+        Transport::can_splice(self)
     }
 
     fn poll_splice(&mut self, cx: &mut Context<'_>, pipe: &mut Pipe) -> Poll<io::Result<usize>> {
-        pipe.poll_drain(cx, self.socket())
+        pipe.poll_drain(cx, self.for_splice()?)
     }
 }
 

@@ -1,12 +1,12 @@
 //! The client's connection after a switch to another protocol.
 
 use std::io;
+use std::net::TcpStream;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 
 use super::Http1Connection;
 use crate::tunnel_stream::TunnelStream;

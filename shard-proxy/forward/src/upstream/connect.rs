@@ -11,7 +11,7 @@ use api_snapshot::facts::EndpointAddress;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryFutureExt};
 use tokio::io::AsyncWriteExt;
-use tokio::net::{TcpStream, UdpSocket};
+use tokio::net::UdpSocket;
 
 use super::connect_error::ConnectError;
 use super::endpoint::Endpoint;
@@ -19,6 +19,7 @@ use super::proxy_header::{Addresses, header};
 use super::resolve::Resolver;
 use super::tls::{ApplicationProtocol, ClientConfigs};
 use crate::destination::Destinations;
+use crate::tcp_socket::TcpSocket;
 use crate::transport::Transport;
 
 /// Time after which the next address of a name is tried as well.
@@ -38,10 +39,10 @@ pub(super) async fn connect(
     limit: Duration,
 ) -> Result<Connected, ConnectError> {
     let attempt = async {
-        let mut stream = connect_to(endpoint, resolver, destinations, TcpStream::connect).await?;
+        let mut stream = connect_to(endpoint, resolver, destinations, TcpSocket::connect).await?;
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
-        socket2::SockRef::from(&stream).set_tcp_notsent_lowat(crate::config::UNSENT_BYTES)?;
+        socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(crate::config::UNSENT_BYTES)?;
         if let Some(version) = endpoint.setting(|settings| settings.proxy_protocol) {
             stream.write_all(&header(version, client)).await?;
         }

@@ -209,7 +209,7 @@ impl Exchange {
 
     /// Whether the next bytes of the response's body can come through a pipe.
     fn can_splice(&self) -> bool {
-        self.connection.stream.plain().is_some()
+        self.connection.stream.can_splice()
             && self.input.is_empty()
             && matches!(self.body.remaining(), Some(1..))
     }
@@ -224,7 +224,8 @@ impl Exchange {
             return Poll::Ready(Err(failed.into()));
         }
         let remaining = self.body.remaining().unwrap_or(0);
-        let received = pipe.poll_fill(cx, self.connection.stream.socket(), remaining);
+        let socket = self.connection.stream.for_splice();
+        let received = pipe.poll_fill(cx, socket.map_err(BodyError::broken)?, remaining);
         if received.is_pending() && self.request.is_some() {
             self.receiver = Some(cx.waker().clone());
         }

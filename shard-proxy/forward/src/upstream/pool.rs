@@ -7,7 +7,6 @@ pub(super) mod login;
 
 use std::cell::RefCell;
 use std::collections::HashMap;
-use std::io;
 use std::net::IpAddr;
 use std::pin::Pin;
 use std::rc::Rc;
@@ -174,10 +173,7 @@ impl EndpointConnection {
     /// event since the last response.
     fn is_stale(&mut self) -> bool {
         match &mut self.stream {
-            Transport::Tcp(stream) => {
-                let read = stream.try_read(&mut [0]);
-                !read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
-            }
+            Transport::Tcp(stream) => stream.is_stale(),
             // Endpoints also send TLS messages without data, such as session tickets.
             Transport::Tls(stream) => {
                 let cx = &mut Context::from_waker(Waker::noop());

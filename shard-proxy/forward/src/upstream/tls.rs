@@ -17,7 +17,6 @@ use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::sign::SingleCertAndKey;
 use rustls_pki_types::ServerName;
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use super::connect_error::ConnectError;
@@ -26,6 +25,7 @@ use super::verifier::EndpointVerifier;
 use crate::credentials::{Authorities, Credentials, StoredCertificate, are_same, system_roots};
 use crate::log_pause::LogPause;
 use crate::peer_certificate::plain_reason;
+use crate::tcp_socket::TcpSocket;
 use crate::transport::Transport;
 
 /// Time between two warnings about the handshakes with one backend.
@@ -175,7 +175,7 @@ impl UpstreamTls {
         &self,
         configs: &ClientConfigs,
         protocol: ApplicationProtocol,
-        stream: TcpStream,
+        stream: TcpSocket,
     ) -> Result<Transport, ConnectError> {
         let config = match protocol {
             ApplicationProtocol::Http1 => &configs.http1,
