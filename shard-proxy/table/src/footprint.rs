@@ -133,6 +133,14 @@ impl<B> Rule<B> {
     }
 }
 
+/// Starts to load the bytes of one value, as a [`Footprint`] does.
+#[inline]
+pub fn prefetch<T>(value: &T) {
+    let address = std::ptr::from_ref(value).addr();
+    let lines = 0..size_of::<T>().div_ceil(LINE_BYTES).min(LINES_MAX);
+    lines.for_each(|line| prefetch_line(address + line * LINE_BYTES));
+}
+
 #[inline]
 #[allow(unsafe_code)] // the safe function of the standard library is not stable
 fn prefetch_line(address: usize) {

@@ -68,7 +68,7 @@ pub use counters::RouteCounters;
 pub use explain::{Explanation, NearMiss};
 pub use extensions::{ListenerExtensions, RuleExtensions};
 pub use filter::{CompiledFilter, HeaderOps};
-pub use footprint::Footprint;
+pub use footprint::{Footprint, prefetch};
 pub use mirror::RuleMirror;
 pub use policy::{Conflict, Field, Policies};
 pub use preflight::preflight_method;

@@ -8,7 +8,7 @@ use api::{BackendKey, RouteKey};
 use api_snapshot::responses::RouteResponses;
 use api_snapshot::slo::{RequestBatch, RequestCounts};
 use foldhash::{HashMap, HashSet};
-use shard_proxy_table::{RouteCounters, Rule};
+use shard_proxy_table::{RouteCounters, Rule, prefetch};
 
 use crate::GatewayTable;
 use crate::responses::{Count, ResponseCounters};
@@ -117,6 +117,11 @@ fn select<'t>(
 
 /// Takes the requests of a table since the last report.
 fn used_routes(gateway: u16, table: &GatewayTable) -> Vec<UsedRoute<'_>> {
+    // Each read below waits for the atomic swap before it.
+    for rule in table.rules() {
+        prefetch(&*rule.counters);
+        prefetch(&*rule.route);
+    }
     let mut by_key = HashMap::default();
     for rule in table.rules() {
         let new = rule.counters.take_unreported();

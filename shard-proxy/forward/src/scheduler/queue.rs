@@ -9,7 +9,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use api_snapshot::slo::RequestCounts;
-use shard_proxy_table::Footprint;
+use shard_proxy_table::{Footprint, prefetch};
 
 use super::{QUANTUM_NANOS, Scheduler};
 use crate::shares::Tenant;
@@ -135,7 +135,14 @@ impl TenantQueue {
 
     #[inline]
     pub(super) fn mark_active(self: &Rc<Self>) {
+        self.mark_active_for(&());
+    }
+
+    /// After a pause, this also prefetches the state of a task.
+    #[inline]
+    pub(super) fn mark_active_for<T>(self: &Rc<Self>, task: &T) {
         if !self.is_active.replace(true) {
+            prefetch(task);
             self.prefetch_and_list();
         }
     }
@@ -143,10 +150,8 @@ impl TenantQueue {
     /// The tenant runs for the first time in this interval, so the CPU's caches may have lost its state. Also lists it as active.
     #[inline(never)]
     fn prefetch_and_list(self: &Rc<Self>) {
-        let mut own = Footprint::default();
-        own.add(&**self);
-        own.add(&*self.tenant);
-        own.prefetch();
+        prefetch(&**self);
+        prefetch(&*self.tenant);
         self.footprint.borrow().prefetch();
         self.footprint_uses_left
             .set(self.footprint_uses_left.get().saturating_sub(1));

@@ -23,11 +23,13 @@ thread_local! {
 
 pin_project_lite::pin_project! {
     /// A future that runs in the turns of a tenant. It must stay in one task, and must not contain another one of this type.
+    // In this order, `queue` shares a cache line with the head of its task, which the wake-up has just read.
+    #[repr(C)]
     pub(crate) struct Scheduled<F> {
-        #[pin]
-        future: F,
         queue: Option<Rc<TenantQueue>>,
         ticket: Option<Rc<Ticket>>,
+        #[pin]
+        future: F,
     }
 }
 
@@ -88,7 +90,7 @@ impl<F: Future> Future for Scheduled<F> {
         let this = self.project();
         let mut timing = Timing::None;
         if let Some(queue) = this.queue {
-            queue.mark_active();
+            queue.mark_active_for(&*this.future);
             if queue.scheduler.is_busy.get() || this.ticket.is_some() {
                 timing = Timing::Turn(std::task::ready!(poll_turn(queue, this.ticket, cx)));
                 PAYER.take();
