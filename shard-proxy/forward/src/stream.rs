@@ -63,7 +63,8 @@ pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
 /// a connection to an endpoint.
 pub(crate) struct ClientStream {
     inner: Transport,
-    limit: Duration,
+    /// Half the size of a `Duration`.
+    limit_ms: u64,
     /// `None` until a write must wait, which most connections never do.
     waits: Option<Box<Waits>>,
     reads: Throttle,
@@ -119,7 +120,7 @@ impl ClientStream {
     pub(crate) fn new(inner: Transport, limit: Duration) -> Self {
         Self {
             inner,
-            limit,
+            limit_ms: limit.as_millis().try_into().unwrap_or(u64::MAX),
             waits: None,
             reads: Throttle::default(),
             writes: Throttle::default(),
@@ -204,19 +205,19 @@ impl ClientStream {
             }
             return written;
         }
+        let limit = Duration::from_millis(self.limit_ms);
         let waits = self.waits.get_or_insert_with(|| {
             Box::new(Waits {
-                timer: Box::pin(tokio::time::sleep(self.limit)),
+                timer: Box::pin(tokio::time::sleep(limit)),
                 is_waiting: false,
                 pace: Pace::default(),
             })
         });
         if !waits.is_waiting {
             waits.is_waiting = true;
-            let until = waits.pace.wait(
-                crate::scheduler::stall_limit(self.limit),
-                self.streams.is_none(),
-            );
+            let until = waits
+                .pace
+                .wait(crate::scheduler::stall_limit(limit), self.streams.is_none());
             waits.timer.as_mut().reset(until);
         }
         ready!(waits.timer.as_mut().poll(cx));
