@@ -252,6 +252,8 @@ impl DataPlane {
     /// [`DataPlane::remove`].
     pub async fn leave(&self, key: &GatewayKey) {
         if let Some(gateway) = self.gateways.lock().remove(key) {
+            let kept = self.credentials.keep_for(gateway.table.load().listeners());
+            let _ = gateway.kept_credentials.set(Box::new(kept));
             gateway.set_removed(true);
         }
         self.set_membership(key, None);
