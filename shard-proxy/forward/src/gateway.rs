@@ -41,7 +41,7 @@ pub(crate) struct Gateway {
     pub(crate) reported_requests: Mutex<[RequestCounts; 2]>,
     /// Requests that have got 404, for stages.
     pub(crate) not_found: AtomicU64,
-    /// Set when it moves to other shards.
+    /// Certificates and client CAs for the open connections, after the Gateway has moved to other shards.
     pub(crate) kept_credentials: OnceLock<Box<KeptCredentials>>,
     tracer: ArcSwapOption<Tracer>,
     /// Whether it has a tracer. This is much cheaper to read.

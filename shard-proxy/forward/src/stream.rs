@@ -63,7 +63,7 @@ pub(crate) async fn first_bytes<S: AsyncRead + Unpin>(
 /// a connection to an endpoint.
 pub(crate) struct ClientStream {
     inner: Transport,
-    /// Half the size of a `Duration`.
+    /// How long a write can wait. A `Duration` would add 8 bytes to each connection.
     limit_ms: u64,
     /// `None` until a write must wait, which most connections never do.
     waits: Option<Box<Waits>>,

@@ -1,7 +1,7 @@
 //! A TCP connection that the runtime watches for writes only after a write had to wait.
 //!
 //! A new socket is writable. If epoll watched that, it would end the worker's next wait at once, before the client's request has arrived.
-//! That wake-up costs 5% of a connection with one request. tokio's `TcpStream` always watches both directions.
+//! tokio's `TcpStream` always watches both directions, so it causes that wake-up for each connection.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -23,7 +23,7 @@ use tokio::task::coop;
 const SLICES_MAX: usize = 1024;
 /// A new connection sends this much without waiting for its peer, in up to four segments (RFC 3390).
 const FIRST_WINDOW_BYTES: u16 = 4380;
-/// What a shorter write counts as, because each write is at least one segment.
+/// A shorter write counts as this many bytes, because each write takes at least one segment.
 const WRITE_BYTES_MIN: u16 = FIRST_WINDOW_BYTES / 4;
 
 /// A connection to a client or an endpoint. It dereferences to the non-blocking socket, for options and addresses.

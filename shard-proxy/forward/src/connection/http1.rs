@@ -233,7 +233,7 @@ async fn shut_down(connection: &Connection, mut client: &Http1Connection) -> Opt
 
 /// Whether a connection whose client sends nothing must stay open. Most have sent their last bytes, and the kernel repeats those while the shard runs.
 fn must_wait(connection: &Connection, client: &Http1Connection) -> bool {
-    // To ask the kernel would cost 3% of such a connection.
+    // The kernel sends so few bytes at once, and the probe would cost 3% of this connection's CPU.
     if client.is_in_first_window() && !connection.is_ending() {
         return false;
     }

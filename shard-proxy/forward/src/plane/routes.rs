@@ -117,7 +117,7 @@ fn select<'t>(
 
 /// Takes the requests of a table since the last report.
 fn used_routes(gateway: u16, table: &GatewayTable) -> Vec<UsedRoute<'_>> {
-    // Each read below waits for the atomic swap before it.
+    // The atomic swap in `take_unreported` keeps the CPU from loading the next rule early.
     for rule in table.rules() {
         prefetch(&*rule.counters);
         prefetch(&*rule.route);
