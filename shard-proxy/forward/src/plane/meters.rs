@@ -1,10 +1,13 @@
 //! The meters of the tenants' usage. A meter outlives its tenant on this shard, so that a later leader can still read it. [pure]
 
-use std::collections::HashMap;
+use std::collections::btree_set::Range;
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::time::{Duration, Instant};
 
 use api::TenantId;
 use api_snapshot::metering::{MeterReading, UsageCounts};
+use api_snapshot::{decode, encode};
 use foldhash::fast::FixedState;
 
 /// Each report has the meters that have advanced within this time. It covers a save and a change of the leader.
@@ -19,7 +22,9 @@ const KEPT: Duration = Duration::from_secs(24 * 3600);
 /// Bound: the tenants with traffic within [`KEPT`].
 #[derive(Default)]
 pub(super) struct Meters {
-    by_tenant: HashMap<TenantId, (MeterReading, Instant), FixedState>,
+    /// With the time at which each has last advanced.
+    recent: HashMap<TenantId, (MeterReading, Instant), FixedState>,
+    older: OlderMeters,
     reports: usize,
 }
 
@@ -37,42 +42,100 @@ impl Meters {
         if !has_traffic && counts.cpu_micros < 1000 {
             return;
         }
-        if let Some((reading, advanced_at)) = self.by_tenant.get_mut(tenant) {
+        if let Some((reading, advanced_at)) = self.recent.get_mut(tenant) {
             reading.total += counts;
             *advanced_at = now;
             return;
         }
-        let new = MeterReading {
+        let mut reading = self.older.take(tenant).unwrap_or(MeterReading {
             meter: new_id,
-            total: counts,
-        };
-        self.by_tenant.insert(tenant.clone(), (new, now));
+            total: UsageCounts::default(),
+        });
+        reading.total += counts;
+        self.recent.insert(tenant.clone(), (reading, now));
     }
 
     /// The number of reports that contain all recent meters once.
     pub(super) fn reports_for_recent(&self, now: Instant) -> usize {
-        self.by_tenant
+        self.recent
             .values()
             .filter(|(_, at)| now - *at < RECENT)
             .count()
             .div_ceil(RECENT_MAX)
     }
 
-    /// The readings for the next report.
+    /// The readings for the next report. Cost: O(recent meters).
     pub(super) fn report(&mut self, now: Instant) -> Vec<(TenantId, MeterReading)> {
-        self.by_tenant.retain(|_, (_, at)| now - *at < KEPT);
+        for (tenant, (reading, at)) in self.recent.extract_if(|_, (_, at)| now - *at >= RECENT) {
+            self.older.insert(&tenant, reading, at);
+        }
         self.reports += 1;
-        let (recent, older): (Vec<_>, Vec<_>) = self
-            .by_tenant
-            .iter()
-            .partition(|(_, (_, at))| now - *at < RECENT);
-        let parts = [recent.chunks(RECENT_MAX), older.chunks(OLDER_MAX)].into_iter();
-        let due = parts
-            .filter_map(|mut parts| parts.nth(self.reports.checked_rem(parts.len())?))
-            .flatten();
-        due.map(|(tenant, (reading, _))| ((*tenant).clone(), *reading))
+        let turns = self.recent.len().div_ceil(RECENT_MAX).max(1);
+        let recent = self.recent.iter().skip(self.reports % turns * RECENT_MAX);
+        recent
+            .take(RECENT_MAX)
+            .map(|(tenant, (reading, _))| (tenant.clone(), *reading))
+            .chain(self.older.next_turn(now))
             .collect()
     }
+}
+
+/// The meters without recent traffic. Each tenant that has left the shard leaves one for a day, so they are stored encoded.
+#[derive(Default)]
+struct OlderMeters {
+    /// Each is an [`OlderMeter`]. The encoding begins with the tenant, so the order finds a tenant's meter.
+    encoded: BTreeSet<Box<[u8]>>,
+    /// The start of the clock. A number of seconds is shorter than an `Instant`.
+    origin: Option<Instant>,
+    /// The last meter of the previous turn; empty at the start of a round.
+    cursor: Box<[u8]>,
+}
+
+/// The tenant, the seconds from [`OlderMeters::origin`] to the end of the meter, and the reading.
+type OlderMeter = (TenantId, u64, MeterReading);
+
+impl OlderMeters {
+    fn insert(&mut self, tenant: &TenantId, reading: MeterReading, advanced_at: Instant) {
+        let origin = *self.origin.get_or_insert(advanced_at);
+        let end = (advanced_at + KEPT - origin).as_secs();
+        self.encoded.insert(encode(&(tenant, end, reading)).into());
+    }
+
+    fn take(&mut self, tenant: &TenantId) -> Option<MeterReading> {
+        let lowest = encode(&(tenant, 0_u64, 0_u64));
+        let bytes = self.after(&lowest).next()?.clone();
+        let (found, _, reading) = decode_meter(&bytes);
+        (found == *tenant && self.encoded.remove(&bytes)).then_some(reading)
+    }
+
+    /// The next [`OLDER_MAX`] meters. Those that have ended are removed instead.
+    fn next_turn(&mut self, now: Instant) -> Vec<(TenantId, MeterReading)> {
+        let now = self.origin.map_or(0, |origin| (now - origin).as_secs());
+        let (mut readings, mut ended) = (Vec::new(), Vec::new());
+        let mut cursor = Box::default();
+        for (index, bytes) in self.after(&self.cursor).take(OLDER_MAX).enumerate() {
+            match decode_meter(bytes) {
+                (tenant, end, reading) if now < end => readings.push((tenant, reading)),
+                _ => ended.push(bytes.clone()),
+            }
+            if index + 1 == OLDER_MAX {
+                cursor = bytes.clone();
+            }
+        }
+        self.cursor = cursor;
+        for bytes in ended {
+            self.encoded.remove(&bytes);
+        }
+        readings
+    }
+
+    fn after(&self, bytes: &[u8]) -> Range<'_, Box<[u8]>> {
+        self.encoded.range::<[u8], _>((Excluded(bytes), Unbounded))
+    }
+}
+
+fn decode_meter(bytes: &[u8]) -> OlderMeter {
+    decode("meter", bytes).expect("`insert` has encoded it")
 }
 
 #[cfg(test)]
@@ -98,5 +161,34 @@ mod tests {
             let seen = BTreeMap::from_iter((0..reports).flat_map(|_| meters.report(start + after)));
             assert_eq!(seen.len(), expected);
         }
+    }
+
+    #[test]
+    fn a_meter_continues_after_a_pause() {
+        let (mut meters, start) = (Meters::default(), Instant::now());
+        let requests = |requests| UsageCounts {
+            requests,
+            ..UsageCounts::default()
+        };
+        let [short, long, other] = [
+            TenantId::Namespace("a".into()),
+            TenantId::Namespace("ab".into()),
+            TenantId::Tenant("a".into()),
+        ];
+        meters.add(&long, requests(1), start, 1);
+        meters.add(&other, requests(10), start, 2);
+        let later = start + RECENT;
+        assert_eq!(meters.report(later).len(), 2);
+        for tenant in [&short, &long, &other] {
+            meters.add(tenant, requests(100), later, 3);
+        }
+        let report = meters.report(later).into_iter();
+        let mut found = Vec::from_iter(report.map(|(id, of)| (id, of.meter, of.total.requests)));
+        found.sort();
+        assert_eq!(found, [(short, 3, 100), (long, 1, 101), (other, 2, 110)]);
+
+        assert_eq!(meters.report(start + KEPT).len(), 3);
+        assert_eq!(meters.report(later + KEPT), []);
+        assert!(meters.older.encoded.is_empty());
     }
 }
