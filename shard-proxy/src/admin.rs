@@ -128,6 +128,7 @@ impl Source for TableMetrics {
         let (gateways, newest) = self.served.count();
         sink.gauge(names::TABLE_REVISION, &[], newest.0 as f64);
         sink.gauge(names::TABLE_GATEWAYS, &[], gateways as f64);
+        sink.gauge(names::TABLE_RETAINED, &[], status.retained_facts as f64);
         sink.gauge(names::TABLE_UNBOUND, &[], status.unbound_gateways as f64);
         sink.gauge(
             names::TABLE_ACTIVATED,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::{
     BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, ShardId, TenantId, TrustBundleKey,
@@ -118,6 +118,10 @@ impl Plane for ShardPlane {
 
     async fn leave(&self, gateway: &GatewayKey) {
         self.data.leave(gateway).await;
+    }
+
+    fn draining_since(&self) -> Option<Instant> {
+        self.data.draining_since()
     }
 
     fn set_tenant(&self, tenant: &TenantId, fact: Option<&TenantFact>) {

@@ -2,7 +2,6 @@
 
 mod authorities;
 mod certificate;
-mod kept;
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -20,7 +19,6 @@ use rustls::sign::CertifiedKey;
 pub(crate) use self::authorities::{Authorities, Issuer, Validity};
 use self::certificate::ParsedCache;
 pub(crate) use self::certificate::StoredCertificate;
-pub(crate) use self::kept::KeptCredentials;
 
 /// Authorities of several objects together, while a verifier uses them.
 #[derive(Debug)]
@@ -104,11 +102,6 @@ impl Credentials {
         call: impl FnOnce(&imbl::HashMap<CertificateKey, Arc<StoredCertificate>>) -> T,
     ) -> T {
         call(&self.certificates.load())
-    }
-
-    /// The authorities in one object.
-    pub(crate) fn authority(&self, key: &TrustBundleKey) -> Option<Arc<Authorities>> {
-        self.authorities.load().get(key).cloned()
     }
 
     /// The authorities in these objects. Missing objects are left out.

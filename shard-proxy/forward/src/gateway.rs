@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 
 use api::{GatewayKey, ListenerKey, TenantId};
 use api_snapshot::config::ListenerProtocol;
@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use shard_proxy_table::SubTable;
 
 use crate::GatewayTable;
-use crate::credentials::KeptCredentials;
 use crate::guests::{Guest, Guests};
 use crate::shares::Tenant;
 use crate::tracer::Tracer;
@@ -41,8 +40,6 @@ pub(crate) struct Gateway {
     pub(crate) reported_requests: Mutex<[RequestCounts; 2]>,
     /// Requests that have got 404, for stages.
     pub(crate) not_found: AtomicU64,
-    /// Certificates and client CAs for the open connections, after the Gateway has moved to other shards.
-    pub(crate) kept_credentials: OnceLock<Box<KeptCredentials>>,
     tracer: ArcSwapOption<Tracer>,
     /// Whether it has a tracer. This is much cheaper to read.
     is_traced: AtomicBool,
@@ -67,7 +64,6 @@ impl Gateway {
             client_connections: Mutex::default(),
             not_found: AtomicU64::new(0),
             reported_requests: Mutex::default(),
-            kept_credentials: OnceLock::new(),
             tracer: ArcSwapOption::empty(),
             is_traced: AtomicBool::new(false),
             removed: AtomicBool::new(false),

@@ -22,9 +22,9 @@ const ACCEPT_BATCH: usize = 16;
 /// Pause after `accept` failed because file descriptors or memory are exhausted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// Time for the next request on a connection of a Gateway that moved to other shards.
-const DRAIN_IDLE: Duration = Duration::from_secs(5);
+pub(crate) const DRAIN_IDLE: Duration = Duration::from_secs(5);
 /// Time after [`DRAIN_IDLE`] for running requests and tunnels of a Gateway that moved to other shards.
-const DRAIN_MAX: Duration = Duration::from_secs(600);
+pub(crate) const DRAIN_MAX: Duration = Duration::from_secs(600);
 /// Minimum time between two log messages of a socket about this. Each failure is counted.
 const ACCEPT_WARN: Duration = Duration::from_secs(10);
 

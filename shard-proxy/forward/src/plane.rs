@@ -9,11 +9,11 @@ mod tenant_usage;
 mod tenants;
 mod usage;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use api::{BackendKey, CertificateKey, GatewayKey, PortKey, RouteKind, TrustBundleKey};
@@ -29,6 +29,7 @@ use crate::config::ForwardConfig;
 use crate::context::{CloseMode, Members, Phase, Worker};
 use crate::credentials::Credentials;
 use crate::gateway::Gateway;
+use crate::listening::{DRAIN_IDLE, DRAIN_MAX};
 use crate::memory::Pressure;
 use crate::metrics::{Load, PlaneMetrics};
 use crate::policy::PolicyState;
@@ -59,6 +60,8 @@ pub struct DataPlane {
     credentials: Arc<Credentials>,
     gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     pending: PendingGateways,
+    /// Gateways that have moved to other shards, oldest first. Their connections hold them. Bound: the moves within the longest drain.
+    left: Mutex<VecDeque<(Instant, Weak<Gateway>)>>,
     sockets: Mutex<Sockets>,
     workers: Vec<mpsc::Sender<Command>>,
     draining: AtomicBool,
@@ -138,6 +141,7 @@ impl DataPlane {
             peer_address,
             gateways,
             pending: PendingGateways::default(),
+            left: Mutex::default(),
             sockets: Mutex::default(),
             tenants: Mutex::default(),
             stages: Mutex::default(),
@@ -252,14 +256,22 @@ impl DataPlane {
     /// [`DataPlane::remove`].
     pub async fn leave(&self, key: &GatewayKey) {
         if let Some(gateway) = self.gateways.lock().remove(key) {
-            let kept = self.credentials.keep_for(gateway.table.load().listeners());
-            let _ = gateway.kept_credentials.set(Box::new(kept));
             gateway.set_removed(true);
+            let left = (Instant::now(), Arc::downgrade(&gateway));
+            self.left.lock().push_back(left);
         }
         self.set_membership(key, None);
         self.sockets.lock().forget(key);
         self.settle(std::slice::from_ref(key), CloseMode::Drain)
             .await;
+    }
+
+    /// The time of the earliest [`DataPlane::leave`] whose Gateway still has connections.
+    pub fn draining_since(&self) -> Option<Instant> {
+        let longest = DRAIN_IDLE + DRAIN_MAX + self.config.removed_grace;
+        let mut left = self.left.lock();
+        left.retain(|(at, gateway)| gateway.strong_count() > 0 && at.elapsed() < longest);
+        left.front().map(|(at, _)| *at)
     }
 
     /// Closes and opens sockets as the active tables require. First, all workers close the sockets that `keys` no longer

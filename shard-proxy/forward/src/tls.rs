@@ -165,9 +165,11 @@ impl TlsPort {
         validation: &ClientValidation,
         client_auth: Option<&ClientAuth>,
     ) -> bool {
+        let credentials = &self.certificates.credentials;
         !validation.required && client_auth.is_none_or(|of| of.optional.is_none())
-            || client_auth
-                .is_some_and(|of| of.is_for(validation, &self.certificates.authorities(validation)))
+            || client_auth.is_some_and(|of| {
+                of.is_for(validation, &credentials.authorities(&validation.trust))
+            })
     }
 
     /// Settings for a validation of clients. `None` if no certificate can be valid: then the listener refuses all clients.
@@ -178,7 +180,7 @@ impl TlsPort {
     ) -> Option<Configs> {
         let is_optional = !validation.required && reads_certificate;
         let credentials = &self.certificates.credentials;
-        let authorities = self.certificates.authorities(validation);
+        let authorities = credentials.authorities(&validation.trust);
         let mut last = self.with_client_auth.lock();
         let is_same = |last: &&Configs| {
             let client_auth = last.client_auth.as_ref();
@@ -319,23 +321,6 @@ struct PortCertificates {
     credentials: Arc<Credentials>,
 }
 
-impl PortCertificates {
-    /// The authorities for clients. Missing objects are left out.
-    fn authorities(&self, validation: &ClientValidation) -> Vec<Arc<Authorities>> {
-        let kept = |key| {
-            self.gateway
-                .kept_credentials
-                .get()?
-                .authorities
-                .get(key)
-                .cloned()
-        };
-        let keys = validation.trust.iter();
-        keys.filter_map(|key| self.credentials.authority(key).or_else(|| kept(key)))
-            .collect()
-    }
-}
-
 impl ResolvesServerCert for PortCertificates {
     /// Without a server name, the listener for all hosts is used.
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
@@ -353,10 +338,7 @@ impl ResolvesServerCert for PortCertificates {
             credentials: &self.credentials,
         };
         let keys = listener.certificates().iter();
-        self.credentials.with_certificates(|all| {
-            let kept = self.gateway.kept_credentials.get();
-            offer
-                .choose(keys.filter_map(|key| all.get(key).or_else(|| kept?.certificates.get(key))))
-        })
+        self.credentials
+            .with_certificates(|all| offer.choose(keys.filter_map(|key| all.get(key))))
     }
 }

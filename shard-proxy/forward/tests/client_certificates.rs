@@ -190,36 +190,3 @@ fn a_grpc_authorizer_gets_the_name_of_a_verified_client() {
         assert_eq!(support::status(&response), expected, "{required} {name}");
     }
 }
-
-/// The operator removes the facts of a Gateway right after its move.
-#[test]
-fn connections_of_a_gateway_that_has_moved_keep_its_certificate_and_authority() {
-    let (servers, clients) = (Authority::new("servers"), Authority::new("clients"));
-    let certificate = servers.issue(&["server.test"]).fact(&["server.test"]);
-    let key = CertificateKey::new("shop", "server");
-    let shard = Shard::serving(
-        vec![("web", listener(true))],
-        vec![rule("/", &[], vec![])],
-        |_| {},
-        |plane| {
-            plane.change_certificates([(&key, Some(&certificate))]);
-            plane.change_authorities([(&bundle(), Some(&clients.bundle()))]);
-        },
-    );
-    let config = client(&servers, Some(clients.issue(&["client.test"])));
-    let (mut before_handshake, mut stranger) = (
-        connect(&shard, &config),
-        connect(&shard, &client(&servers, None)),
-    );
-    support::block_on(shard.plane.leave(&shard.gateway));
-    shard.plane.change_certificates([(&key, None)]);
-    shard.plane.change_authorities([(&bundle(), None)]);
-    let status = |stream: &mut TlsStream| {
-        let request = b"GET / HTTP/1.1\r\nHost: server.test\r\n\r\n";
-        stream.write_all(request).ok()?;
-        support::read_head(stream).map(|head| support::status(&head))
-    };
-    // The rule has no backend.
-    assert_eq!(status(&mut before_handshake), Some(500));
-    assert_eq!(status(&mut stranger), None);
-}

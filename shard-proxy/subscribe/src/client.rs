@@ -302,6 +302,7 @@ impl<P: Plane> Client<P> {
                     send(&answers, [self.load_report()]).await?;
                     let outcome = self.resync_for_disk();
                     self.complete(outcome, &answers).await?;
+                    self.shard.release_retained_facts();
                     let outcome = self.shard.bind_again().await;
                     self.complete(outcome, &answers).await?;
                 }

@@ -83,6 +83,10 @@ pub trait Plane: Send + Sync + 'static {
     fn remove(&self, gateway: &GatewayKey) -> impl Future<Output = ()> + Send;
     /// Stops accepting connections for a Gateway that moved to other shards. Open connections are drained.
     fn leave(&self, gateway: &GatewayKey) -> impl Future<Output = ()> + Send;
+    /// The time of the earliest [`Plane::leave`] whose Gateway still has connections.
+    fn draining_since(&self) -> Option<std::time::Instant> {
+        None
+    }
     /// Current load: connections, requests in flight, requests since the start.
     fn load(&self) -> (u64, u64, u64);
     /// The load of the shard and its tenants since the last call.

@@ -4,6 +4,7 @@ mod facts;
 mod gateway;
 mod outbound;
 mod parts;
+mod retained;
 mod revisions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -20,6 +21,7 @@ use crate::Plane;
 use crate::disk::{CommittedFacts, DiskChange, Stored};
 use gateway::GatewayState;
 use parts::Parts;
+use retained::RetainedFacts;
 
 /// Number of operations above which the shard reports that it is busy before it prepares a delta.
 const BUSY_OPS: usize = 1000;
@@ -34,6 +36,7 @@ pub struct Shard<P: Plane> {
     facts_revision: Revision,
     facts: HashMap<Vec<u8>, SetHash>,
     facts_hash: SetHash,
+    retained: RetainedFacts,
     bindings: HashMap<GatewayKey, BTreeMap<PortKey, Binding>>,
     gateways: HashMap<GatewayKey, GatewayState<P>>,
     /// Gateways with a table whose sockets could not be bound; see [`Shard::bind_again`].
@@ -62,6 +65,8 @@ pub struct ShardStatus {
     pub ready: bool,
     /// Number of facts.
     pub facts: usize,
+    /// Number of removed facts that stay for the connections of moved Gateways.
+    pub retained_facts: usize,
     /// Number of Gateways with a socket that cannot be opened.
     pub unbound_gateways: usize,
     /// Number of gaps and wrong hashes since the start.
@@ -105,6 +110,7 @@ impl<P: Plane> Shard<P> {
             facts_revision: Revision(0),
             facts: HashMap::new(),
             facts_hash: SetHash::default(),
+            retained: RetainedFacts::default(),
             bindings: HashMap::new(),
             gateways: HashMap::new(),
             unbound: BTreeSet::new(),
@@ -190,6 +196,7 @@ impl<P: Plane> Shard<P> {
         ShardStatus {
             ready: self.synced,
             facts: self.facts.len(),
+            retained_facts: self.retained.len(),
             unbound_gateways: self.unbound.len(),
             resyncs: self.resyncs,
             current_at: None,
@@ -248,7 +255,11 @@ impl<P: Plane> Shard<P> {
                     let span = tracing::info_span!("shard.prepare", revision = message.revision);
                     api_telemetry::trace::set_parent(&span, &traceparent);
                     let _inside = span.enter();
-                    self.prepare(delta_from_wire(message, traceparent)?, outcome);
+                    let committed = delta_from_wire(message, traceparent)?;
+                    let (gateway, ops) = (&committed.delta.gateway, &committed.delta.ops);
+                    let missing = self.retained.take_referenced(gateway, ops);
+                    self.remove_facts(missing);
+                    self.prepare(committed, outcome);
                 }
             }
             Some(to_shard::Message::Activate(message)) => {
@@ -301,7 +312,6 @@ impl<P: Plane> Shard<P> {
     async fn drop_gateway(&mut self, key: GatewayKey, outcome: &mut Outcome) {
         self.resyncs_open.remove(&Some(key.clone()));
         if self.gateways.remove(&key).is_some() {
-            // Open connections keep their endpoints when the next message removes the facts.
             self.plane.leave(&key).await;
             self.served.set(&key, None);
             outcome.changes.push(DiskChange::removal(key));

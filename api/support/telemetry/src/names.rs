@@ -164,6 +164,8 @@ metrics! {
         "Gateways that the shard serves.";
     TABLE_UNBOUND = "shardway_proxy_table_unbound_gateways", "shardway.proxy.table.unbound_gateways", "{gateway}",
         "Gateways with a port that the shard cannot open. The shard tries again each second.";
+    TABLE_RETAINED = "shardway_proxy_table_retained_facts", "shardway.proxy.table.retained_facts", "{fact}",
+        "Certificates, CAs and Secrets that the shard keeps only until the connections of moved Gateways have ended.";
     TABLE_ACTIVATED = "shardway_proxy_table_activated_timestamp_seconds", "shardway.proxy.table.activated.timestamp", "s",
         "Unix time of the last swap or removal of a Gateway's table; 0 before the first.";
     STREAM_RESYNCS = "shardway_proxy_stream_resyncs", "shardway.proxy.stream.resyncs", "{resync}",

@@ -2,6 +2,7 @@
 //! verdict is compared with that of Shardway.
 
 mod listeners;
+mod moves;
 mod peers;
 
 use std::fs;

@@ -1,12 +1,15 @@
-//! Applies changes of facts. They take effect at once.
+//! Applies changes of facts. They take effect at once, except for removals during a drain.
 
 use std::collections::{BTreeSet, HashSet};
+use std::mem::take;
+use std::time::Instant;
 
 use api::{CertificateKey, GatewayKey, Revision, TrustBundleKey};
 use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{Fact, FactKey, Op, SetHash, decode};
 
 use super::gateway::GatewayState;
+use super::retained::RetainedFacts;
 use super::{Outcome, Shard, outbound};
 use crate::Plane;
 use crate::disk::{CommittedFacts, DiskChange};
@@ -34,6 +37,7 @@ impl<P: Plane> Shard<P> {
             Some(_) => {}
         }
         let mut batch = Batch::default();
+        let is_draining = self.plane.draining_since().is_some();
         for op in &facts.ops {
             let new = op.value.as_ref().map(|value| SetHash::of(&op.key, value));
             let old = match new {
@@ -44,20 +48,22 @@ impl<P: Plane> Shard<P> {
                 .facts_hash
                 .minus(old.unwrap_or_default())
                 .plus(new.unwrap_or_default());
-            if old != new {
-                self.fact(op, &mut batch);
+            if old == new {
+                continue;
+            }
+            match decode_fact(op) {
+                Some((key, None)) if is_draining && RetainedFacts::is_needed_in_drain(&key) => {
+                    self.retained.insert(key, Instant::now());
+                }
+                Some((key, fact)) => {
+                    self.retained.cancel(&key);
+                    self.set_fact(key, fact, &mut batch);
+                }
+                None => {}
             }
         }
         self.facts_revision = facts.revision;
-        for error in self.plane.change_certificates(batch.certificates) {
-            tracing::error!(
-                error,
-                "certificate cannot be used; the previous one stays in use"
-            );
-        }
-        if !batch.authorities.is_empty() {
-            self.plane.change_authorities(batch.authorities);
-        }
+        self.change_credentials(&mut batch);
         // Even if the hash is wrong, the sockets must match the current bindings.
         self.rebind(batch.rebound, outcome).await;
         if self.facts_hash == facts.hash {
@@ -83,26 +89,39 @@ impl<P: Plane> Shard<P> {
             .collect()
     }
 
-    fn fact(&mut self, op: &Op, batch: &mut Batch) {
-        let key: FactKey = match decode("fact key", &op.key) {
-            Ok(key) => key,
-            Err(error) => {
-                tracing::warn!(%error, "fact of an unknown kind ignored");
-                return;
+    /// Removes the retained facts whose drains have ended.
+    pub(crate) fn release_retained_facts(&mut self) {
+        let unused = self.retained.take_unused(self.plane.draining_since());
+        self.remove_facts(unused);
+    }
+
+    /// Removes retained facts from the data plane.
+    pub(super) fn remove_facts(&mut self, keys: Vec<FactKey>) {
+        let mut batch = Batch::default();
+        for key in keys {
+            self.set_fact(key, None, &mut batch);
+        }
+        self.change_credentials(&mut batch);
+    }
+
+    fn change_credentials(&self, batch: &mut Batch) {
+        if !batch.certificates.is_empty() {
+            for error in self
+                .plane
+                .change_certificates(take(&mut batch.certificates))
+            {
+                tracing::error!(
+                    error,
+                    "certificate cannot be used; the previous one stays in use"
+                );
             }
-        };
-        let fact = match op
-            .value
-            .as_deref()
-            .map(|value| decode::<Fact>("fact", value))
-            .transpose()
-        {
-            Ok(fact) => fact,
-            Err(error) => {
-                tracing::error!(?key, %error, "fact cannot be decoded; the previous value stays in use");
-                return;
-            }
-        };
+        }
+        if !batch.authorities.is_empty() {
+            self.plane.change_authorities(take(&mut batch.authorities));
+        }
+    }
+
+    fn set_fact(&mut self, key: FactKey, fact: Option<Fact>, batch: &mut Batch) {
         match (key, fact) {
             (FactKey::Backend(key), Some(Fact::Backend(backend))) => {
                 self.plane.set_backend(&key, &backend);
@@ -198,6 +217,21 @@ impl<P: Plane> Shard<P> {
         }
         if !bound.is_empty() {
             self.plane.activate(bound).await;
+        }
+    }
+}
+
+/// The key and the new value of an operation. `None`, with a log line, if either cannot be decoded.
+fn decode_fact(op: &Op) -> Option<(FactKey, Option<Fact>)> {
+    let key: FactKey = decode("fact key", &op.key)
+        .inspect_err(|error| tracing::warn!(%error, "fact of an unknown kind ignored"))
+        .ok()?;
+    let fact = op.value.as_deref().map(|value| decode("fact", value));
+    match fact.transpose() {
+        Ok(fact) => Some((key, fact)),
+        Err(error) => {
+            tracing::error!(?key, %error, "fact cannot be decoded; the previous value stays in use");
+            None
         }
     }
 }

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::time::{Duration, Instant};
 
 use api::{BackendKey, CertificateKey, RouteKey, RouteKind, Timestamp, TrustBundleKey};
 use api_snapshot::config::{
@@ -25,6 +26,9 @@ pub(crate) struct FakePlane {
     certificates: Mutex<Vec<usize>>,
     /// Gateways that moved to other shards.
     left: Mutex<Vec<String>>,
+    draining_since: Mutex<Option<Instant>>,
+    /// The names of the certificates that it has.
+    certificate_names: Mutex<BTreeSet<String>>,
     lacks_descriptors: Mutex<bool>,
 }
 
@@ -58,6 +62,13 @@ impl Plane for FakePlane {
     ) -> Vec<String> {
         if !changes.is_empty() {
             self.certificates.lock().push(changes.len());
+        }
+        let mut names = self.certificate_names.lock();
+        for (key, certificate) in changes {
+            match certificate {
+                Some(_) => names.insert(key.name.to_string()),
+                None => names.remove(key.name.as_str()),
+            };
         }
         Vec::new()
     }
@@ -108,6 +119,10 @@ impl Plane for FakePlane {
     async fn leave(&self, gateway: &GatewayKey) {
         self.serving.lock().remove(gateway.name.as_str());
         self.left.lock().push(gateway.name.to_string());
+    }
+
+    fn draining_since(&self) -> Option<Instant> {
+        *self.draining_since.lock()
     }
 
     fn usage(&self) -> crate::ShardUsage {
@@ -540,6 +555,55 @@ async fn all_certificates_of_a_message_are_set_in_one_call() {
     };
     test.facts(&(0..500).map(fact).collect::<Vec<_>>()).await;
     assert_eq!(*test.shard.plane.certificates.lock(), [500]);
+}
+
+#[tokio::test]
+async fn a_removed_certificate_stays_only_for_the_drains_that_began_earlier() {
+    let (mut test, mut entries) = serving(7, 5).await;
+    let key = |name| CertificateKey::new("team-a", name);
+    let put = |name| {
+        let certificate = Certificate {
+            chain: Vec::new(),
+            key: Vec::new(),
+            dns_names: Vec::new(),
+            not_after: 0,
+        };
+        Op::put(
+            &FactKey::Certificate(key(name)),
+            &Fact::Certificate(certificate),
+        )
+    };
+    let remove = |name| Op {
+        value: None,
+        ..put(name)
+    };
+    let plane = Arc::clone(&test.shard.plane);
+    let names = || Vec::from_iter(plane.certificate_names.lock().clone());
+    test.facts(&["back", "drained", "early", "missing"].map(put))
+        .await;
+    test.facts(&[remove("early")]).await;
+    *plane.draining_since.lock() = Some(Instant::now());
+    test.facts(&["back", "drained", "missing"].map(remove))
+        .await;
+    test.shard.release_retained_facts();
+    assert_eq!(names(), ["back", "drained", "missing"]);
+    assert_eq!(test.shard.status().retained_facts, 3);
+
+    // A served Gateway refers to a certificate for which the operator has no value.
+    let mut op = listener("web", 80);
+    let Ok(GatewayEntry::Listener(mut spec)) = api_snapshot::decode("", &op.value.unwrap()) else {
+        unreachable!()
+    };
+    spec.certificates.push(key("missing"));
+    op.value = Some(encode(&GatewayEntry::Listener(spec)));
+    test.delta(&mut entries, (5, 6), &[op]).await;
+    assert_eq!(names(), ["back", "drained"]);
+
+    test.facts(&[put("back")]).await;
+    *plane.draining_since.lock() = Some(Instant::now() + Duration::from_secs(1));
+    test.shard.release_retained_facts();
+    assert_eq!(names(), ["back"]);
+    assert_eq!(test.shard.status().retained_facts, 0);
 }
 
 #[tokio::test]
