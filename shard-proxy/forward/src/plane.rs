@@ -61,7 +61,7 @@ pub struct DataPlane {
     gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     pending: PendingGateways,
     /// Gateways that have moved to other shards, oldest first. Their connections hold them. Bound: the moves within the longest drain.
-    left: Mutex<VecDeque<(Instant, Weak<Gateway>)>>,
+    moved_gateways: Mutex<VecDeque<(Instant, Weak<Gateway>)>>,
     sockets: Mutex<Sockets>,
     workers: Vec<mpsc::Sender<Command>>,
     draining: AtomicBool,
@@ -141,7 +141,7 @@ impl DataPlane {
             peer_address,
             gateways,
             pending: PendingGateways::default(),
-            left: Mutex::default(),
+            moved_gateways: Mutex::default(),
             sockets: Mutex::default(),
             tenants: Mutex::default(),
             stages: Mutex::default(),
@@ -258,7 +258,7 @@ impl DataPlane {
         if let Some(gateway) = self.gateways.lock().remove(key) {
             gateway.set_removed(true);
             let left = (Instant::now(), Arc::downgrade(&gateway));
-            self.left.lock().push_back(left);
+            self.moved_gateways.lock().push_back(left);
         }
         self.set_membership(key, None);
         self.sockets.lock().forget(key);
@@ -269,7 +269,7 @@ impl DataPlane {
     /// The time of the earliest [`DataPlane::leave`] whose Gateway still has connections.
     pub fn draining_since(&self) -> Option<Instant> {
         let longest = DRAIN_IDLE + DRAIN_MAX + self.config.removed_grace;
-        let mut left = self.left.lock();
+        let mut left = self.moved_gateways.lock();
         left.retain(|(at, gateway)| gateway.strong_count() > 0 && at.elapsed() < longest);
         left.front().map(|(at, _)| *at)
     }

@@ -147,6 +147,7 @@ async fn reconnect<P: Plane>(
     let mut warned: Option<Instant> = None;
     let mut better = None;
     loop {
+        client.shard.release_retained_facts();
         client.publish();
         let began = Instant::now();
         client.synced = false;

@@ -76,6 +76,7 @@ pub struct Up {
     bin: PathBuf,
     /// Environment variables of the programs.
     variables: Vec<(&'static str, String)>,
+    flags: &'static [&'static str],
     range: LoopbackRange,
     _root: TempDir,
 }
@@ -110,11 +111,29 @@ impl Up {
 
     /// Starts `up` with copies of these files.
     pub fn start_with_files(files: &[PathBuf]) -> Self {
-        Self::start_with_copies(files, None, Vec::new())
+        Self::start_with_flags(files, &[])
+    }
+
+    /// Like [`Up::start_with_files`], with further flags of `up`.
+    pub fn start_with_flags(files: &[PathBuf], flags: &'static [&'static str]) -> Self {
+        let mut up = Self::new(files, None, Vec::new());
+        up.flags = flags;
+        up.run();
+        up
     }
 
     /// Like [`Up::start_with_files`], with a data folder and environment variables.
     pub fn start_with_copies(
+        files: &[PathBuf],
+        data: Option<PathBuf>,
+        variables: Vec<(&'static str, String)>,
+    ) -> Self {
+        let mut up = Self::new(files, data, variables);
+        up.run();
+        up
+    }
+
+    fn new(
         files: &[PathBuf],
         data: Option<PathBuf>,
         variables: Vec<(&'static str, String)>,
@@ -132,18 +151,17 @@ impl Up {
             );
             fs::write(folder.join(file.file_name().unwrap()), text).unwrap();
         }
-        let mut up = Self {
+        Self {
             child: None,
             folder,
             data: data.unwrap_or_else(|| root.path().join("data")),
             output_file: root.path().join("output"),
             bin: programs::bin(),
             variables,
+            flags: &[],
             range,
             _root: root,
-        };
-        up.run();
-        up
+        }
     }
 
     /// Starts `up`, or starts it again, and waits until it is ready.
@@ -154,6 +172,7 @@ impl Up {
             .envs(LONG_TIMEOUTS)
             .envs(self.variables.iter().map(|(name, value)| (name, value)))
             .arg(&self.folder)
+            .args(self.flags)
             .arg("--data")
             .arg(&self.data)
             .args(["--address-range", &format!("{}.0/24", self.range)])

@@ -100,6 +100,11 @@ impl Files {
 
     /// Starts `up` with these objects, and returns the address of port 8443 of the Gateway `edge`.
     fn up(&self, objects: &[Value]) -> (Up, String) {
+        self.up_with(objects, &[])
+    }
+
+    /// As [`Files::up`], with further flags.
+    fn up_with(&self, objects: &[Value], flags: &'static [&'static str]) -> (Up, String) {
         let class = object(
             "GatewayClass",
             "shardway",
@@ -107,7 +112,7 @@ impl Files {
         );
         let file = self.0.path().join("objects.yaml");
         fs::write(&file, manifest(&[&[class], objects].concat())).unwrap();
-        let up = Up::start_with_files(&[file]);
+        let up = Up::start_with_flags(&[file], flags);
         let (address, port, _) = up.binding("default", "edge", 8443);
         (up, format!("{address}:{port}"))
     }

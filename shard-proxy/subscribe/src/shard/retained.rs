@@ -47,7 +47,7 @@ impl RetainedFacts {
         unused.map(|(key, _)| key).collect()
     }
 
-    /// Takes the facts to which new entries refer. The operator has no value for them, so the old one must not let a client in.
+    /// Takes the facts to which new entries refer. The operator has deleted these facts, so a retained value must not authenticate a client.
     pub(super) fn take_referenced(&mut self, gateway: &GatewayKey, ops: &[Op]) -> Vec<FactKey> {
         if self.0.is_empty() {
             return Vec::new();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use perf_e2e::{Up, wait_for};
 use serde_json::{Value, json};
 
-use super::{Files, gateway, listener, object};
+use super::{Files, gateway, listener, manifest, object};
 
 /// The password is `open-sesame`.
 const USERS: &str = "ann:$apr1$VXHS3eM2$igsklLHPzwCozu3L6uB2s0";
@@ -93,7 +93,7 @@ fn connections_that_arrive_before_a_move_keep_all_credentials_and_checks() {
         files.make(name, "chain; echo -Verify 2 -CAfile root.crt > $n.flags");
     }
     let backend = files.server("app").unwrap();
-    let (up, _) = files.up(&objects(&files, &backend.address));
+    let (up, _) = files.up_with(&objects(&files, &backend.address), &["--shards=3"]);
     let (_, _, port) = up.binding("default", "edge", 8443);
     let connect = |shard| {
         let address = SocketAddr::new(up.shard_address(shard).parse().unwrap(), port);
@@ -109,17 +109,14 @@ fn connections_that_arrive_before_a_move_keep_all_credentials_and_checks() {
     // The newest connections are the least likely to time out before the move.
     let open_three = || Some([connect(shard)?, connect(shard)?, connect(shard)?]);
     let mut connections = open_three().unwrap();
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            up.shardway(&["drain", &shard.to_string(), "--yes"])
-                .unwrap()
-        });
-        wait_for("the removal of the facts", || {
-            if let Some(newer) = open_three() {
-                connections = newer;
-            }
-            (facts()? + 5 <= facts_before).then_some(())
-        });
+    let metadata = json!({"namespace": "shardway-system", "name": "default"});
+    let pool = json!({"apiVersion": "shardway.dev/v1alpha1", "kind": "ShardPool", "metadata": metadata, "spec": {"shards": 3, "drainedShards": [shard]}});
+    up.edit("objects.yaml", |text| text + &manifest(&[pool]));
+    wait_for("the removal of the facts", || {
+        if let Some(newer) = open_three() {
+            connections = newer;
+        }
+        (facts()? + 5 <= facts_before).then_some(())
     });
 
     let clients = [
@@ -142,7 +139,7 @@ fn connections_that_arrive_before_a_move_keep_all_credentials_and_checks() {
     wait_for("the release of the credentials", || {
         let metrics = query(&up, shard, "/metrics");
         metrics
-            .contains("\nshardway_proxy_table_retained_facts 0\n")
+            .contains("\nshardway_proxy_table_retained_facts 0.0\n")
             .then_some(())
     });
 }
