@@ -131,7 +131,9 @@ async fn a_restart_needs_no_api_server_and_a_deleted_secret_is_restored() {
 
     // Without a copy on disk it waits for the API server.
     api.down.store(true, Ordering::Relaxed);
-    std::fs::remove_dir_all(&settings.folder).unwrap();
+    // Not the old folder: the earlier replicas still write to it.
+    let empty = tempfile::tempdir().unwrap();
+    let settings = self::settings(0, empty.path());
     let waiting = start(&api, &settings);
     let up = async {
         tokio::time::sleep(Duration::from_millis(300)).await;
