@@ -18,6 +18,7 @@ pub mod backend_policy;
 pub mod client_policy;
 pub mod policy;
 mod pool;
+pub mod processor;
 pub mod rollback;
 pub mod route_filter;
 mod schema;

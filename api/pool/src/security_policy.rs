@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Size;
 use crate::policy::{BackendRef, ConfigMapRef, PolicyStatus, SecretRef, TargetRef, TargetSelector};
+use crate::processor::Processor;
 use crate::route_filter::LongHeader;
 use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
 
@@ -44,7 +45,7 @@ use crate::schema::{ADDRESS_OR_CIDR, DURATION, HEADER_NAME, PATH, URL};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) || has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) || has(self.authorization) || has(self.extAuth) || has(self.removeHeaders)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) || has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) || has(self.authorization) || has(self.extAuth) || has(self.removeHeaders) || has(self.processors)", "set or disable at least one field"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy on a route cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetSelectors) || self.targetSelectors.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))", "a policy that selects routes cannot have the strategy Overrides; remove strategy"))]
 #[x_kube(validation = ("has(self.targetRefs) || has(self.targetSelectors)", "set targetRefs or targetSelectors"))]
@@ -66,7 +67,7 @@ pub struct SecurityPolicySpec {
     #[schemars(
         length(min = 1, max = 16),
         inner(pattern(
-            "^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders)$"
+            "^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders|processors)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -96,6 +97,10 @@ pub struct SecurityPolicySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 64), inner(pattern(HEADER_NAME)))]
     pub remove_headers: Vec<String>,
+    /// External processors, such as a web application firewall. They get each request in this order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(min = 1, max = 4))]
+    pub processors: Vec<Processor>,
 }
 
 /// Addresses and ranges. A ClientPolicy decides where the address of a client comes from.

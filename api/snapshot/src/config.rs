@@ -16,6 +16,7 @@ mod mirror;
 mod policy;
 mod policy_field;
 mod precedence;
+mod processor;
 mod references;
 mod retry;
 mod route_filter;
@@ -50,6 +51,7 @@ pub use self::mirror::Mirror;
 pub use self::policy::{Merging, PolicySpec, PolicyTarget};
 pub use self::policy_field::PolicyField;
 pub use self::precedence::{Layer, Precedence, Strategy, TargetLevel};
+pub use self::processor::{ProcessedBody, Processor, ProcessorMode};
 pub use self::retry::Retry;
 pub use self::route_filter::{BUFFERED_BYTES_MAX, BodyMatch, BodyPart, DirectResponse};
 pub use self::security::{

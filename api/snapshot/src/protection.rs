@@ -14,7 +14,7 @@ use crate::GatewayEntry;
 use crate::config::{
     ActionAnswer, ActionCondition, AddressRange, BackendTarget, BackendTls, ClientAddresses,
     ClientValidation, Concurrency, Cors, ExternalAuth, Filter, ListenerSpec, PolicyField,
-    RateLimit,
+    Processor, RateLimit,
 };
 
 /// A setting that refuses some requests, or keeps them secret.
@@ -114,6 +114,7 @@ impl PolicyField {
             | Self::Authorization(_)
             | Self::RemovedHeaders(_)
             | Self::ExtAuth(_)
+            | Self::Processors(_)
             | Self::BodyLimit(_)
             | Self::RateLimits(_)
             | Self::Concurrency(_) => true,
@@ -144,6 +145,12 @@ impl PolicyField {
             | Self::Authorization(_)
             | Self::RemovedHeaders(_)
             | Self::ExtAuth(_) => vec![Restriction::Check(self.clone())],
+            Self::Processors(processors) => {
+                let enforced = processors.iter().filter(|one| one.is_enforced());
+                let each =
+                    enforced.map(|one| Restriction::Check(Self::Processors(vec![one.clone()])));
+                each.collect()
+            }
             Self::Cors(cors) => vec![Restriction::Cors(cors.clone())],
             Self::BodyLimit(bytes) => vec![Restriction::BodyLimit(*bytes)],
             Self::RateLimits(limits) => {
@@ -329,6 +336,10 @@ fn fate_of_check(old: &PolicyField, new: &PolicyField) -> Fate {
         {
             return Fate::Weakened;
         }
+        (PolicyField::Processors(old), PolicyField::Processors(new)) => {
+            let fate = |old: &Processor| new.iter().map(|new| fate_of_processor(old, new)).min();
+            return old.iter().filter_map(fate).max().unwrap_or(Fate::Removed);
+        }
         (PolicyField::Csrf(_), PolicyField::Csrf(_))
         | (PolicyField::RemovedHeaders(_), PolicyField::RemovedHeaders(_)) => true,
         (PolicyField::Jwt(old), PolicyField::Jwt(new)) => is_subset(&new.providers, &old.providers),
@@ -343,6 +354,16 @@ fn fate_of_check(old: &PolicyField, new: &PolicyField) -> Fate {
         _ => return Fate::Removed,
     };
     if is_kept { Fate::Kept } else { Fate::Changed }
+}
+
+fn fate_of_processor(old: &Processor, new: &Processor) -> Fate {
+    match (&old.target, &old.metadata) == (&new.target, &new.metadata) {
+        true if new.covers(old) => Fate::Kept,
+        true => Fate::Weakened,
+        // The firewall of a list does not become its other entry.
+        false if old.name == new.name => Fate::Changed,
+        false => Fate::Removed,
+    }
 }
 
 fn is_subset<T: PartialEq>(part: &[T], whole: &[T]) -> bool {

@@ -361,3 +361,43 @@ fn the_result_is_not_known_if_a_tenant_gives_up_a_hostname() {
         assert!(code == 3 && text.contains("gives up a hostname"), "{text}");
     }
 }
+
+#[test]
+fn a_weaker_processor_is_a_loss() {
+    const LOG: &str = "{name: log, backendRef: {name: log, port: 80}}";
+    let with = |fields: &str| {
+        let waf = format!("{{name: waf, backendRef: {{name: waf, port: 80}}, {fields}}}");
+        policy(
+            "guard",
+            "shop/HTTPRoute/admin",
+            &format!("processors: [{LOG}, {waf}]"),
+        )
+    };
+    let services = ["log", "waf"].map(|name| {
+        format!("{{apiVersion: v1, kind: Service, metadata: {{name: {name}, namespace: shop}}, spec: {{ports: [{{port: 80}}]}}}}")
+    });
+    let (route, old) = (admin("shop/admin"), with("body: {maxSize: 8Ki}"));
+    let [log, waf] = services.each_ref().map(String::as_str);
+    for (fields, is_loss) in [
+        (
+            "body: {maxSize: 4Ki}, timeout: 2s, responseHeaders: true",
+            false,
+        ),
+        ("body: {maxSize: 8Ki}, mode: Observe", true),
+        ("body: {maxSize: 8Ki}, onFailure: Allow", true),
+        ("body: {maxSize: 8Ki, onLarger: Prefix}", true),
+        ("body: {maxSize: 8Ki}, metadata: {profile: lax}", true),
+        ("timeout: 1s", true),
+    ] {
+        let (_, text) = plan(
+            &[&route, log, waf, &old],
+            &[&route, log, waf, &with(fields)],
+            &[],
+        );
+        assert_eq!(
+            text.contains("processors of SecurityPolicy shop/guard"),
+            is_loss,
+            "{fields}: {text}"
+        );
+    }
+}

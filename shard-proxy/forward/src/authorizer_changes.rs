@@ -11,10 +11,10 @@ use crate::header_change::HeaderChange;
 use crate::headers::{head_bytes, is_framing, join_cookies, remove_with_aliases};
 
 /// Largest head of a request after the changes of all authorizers, bytes. The same limit applies to the headers that they add to the response.
-const HEAD_BYTES_MAX: usize = 128 * 1024;
+pub(crate) const HEAD_BYTES_MAX: usize = 128 * 1024;
 
 /// Header lines of a request after the changes of all authorizers. Each removal reads all names.
-const HEADER_LINES_MAX: usize = 512;
+pub(crate) const HEADER_LINES_MAX: usize = 512;
 
 #[derive(Clone, Default)]
 pub(crate) struct Changes {
@@ -55,17 +55,13 @@ impl Changes {
         if parts.headers.len() + self.added.len() > HEADER_LINES_MAX {
             return Err(Cause::AuthorizerFailed);
         }
-        let can_change = |name: &str| {
-            HeaderName::try_from(name.replace('_', "-"))
-                .is_ok_and(|name| name != HOST && !is_framing(&name))
-        };
-        for name in self.removed.iter().filter(|name| can_change(name)) {
+        for name in self.removed.iter().filter(|name| is_changeable(name)) {
             remove_with_aliases(&mut parts.headers, name);
         }
         for (name, value) in self
             .added
             .iter()
-            .filter(|(name, _)| can_change(name.as_str()))
+            .filter(|(name, _)| is_changeable(name.as_str()))
         {
             parts.headers.append(name, value);
         }
@@ -90,4 +86,10 @@ impl Changes {
             .then_some(())
             .ok_or(Cause::AuthorizerFailed)
     }
+}
+
+/// Whether an authorizer or a processor can change a header: it is neither the host nor a part of the framing, however it is spelled.
+pub(crate) fn is_changeable(name: &str) -> bool {
+    HeaderName::try_from(name.replace('_', "-"))
+        .is_ok_and(|name| name != HOST && !is_framing(&name))
 }

@@ -65,7 +65,7 @@ pub(crate) struct Worker {
     pub(crate) retry_bytes: Arc<Quota>,
     /// Memory of the copies for mirrors, bytes.
     pub(crate) mirror_bytes: Arc<Quota>,
-    /// Memory of calls of authorizers, bytes. Slow uploads cannot use it up.
+    /// Memory of calls of authorizers and processors, bytes. Slow uploads cannot use it up.
     pub(crate) authorizer_bytes: Arc<Quota>,
     /// Memory of buffered bodies, bytes.
     pub(crate) buffered_bytes: Arc<Quota>,
@@ -81,12 +81,14 @@ pub(crate) struct Worker {
     pub(crate) decisions: VerifiedCache<Changes>,
     /// When it last logged the failure of an issuer.
     pub(crate) issuer_logged: LogPause,
-    /// When it last logged a request above a limit that only observes.
+    /// When it last logged a request that a limit or a processor would have refused, if it did not only observe.
     pub(crate) observed_logged: LogPause,
     /// When it last logged that a limit was reached, by cause.
     pub(crate) limits_logged: [LogPause; ConnectionCause::ALL.len()],
     /// When it last logged the failure of an authorizer.
     pub(crate) authorizer_logged: LogPause,
+    /// When it last logged the failure of a processor.
+    pub(crate) processor_logged: LogPause,
     seed: Cell<u64>,
 }
 
@@ -132,6 +134,7 @@ impl Worker {
             retry_bytes: Quota::new(RETRY_BYTES_MAX),
             limits_logged: Default::default(),
             authorizer_logged: LogPause::default(),
+            processor_logged: LogPause::default(),
             seed: Cell::new(std::hash::BuildHasher::hash_one(
                 &std::hash::RandomState::new(),
                 index,

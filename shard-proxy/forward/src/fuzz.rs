@@ -4,3 +4,8 @@
 pub fn hello(bytes: &[u8]) {
     crate::connection::compare_server_names(bytes);
 }
+
+/// Decodes and applies the answers of a processor.
+pub fn processor(bytes: &[u8]) {
+    crate::processor::fuzz(bytes);
+}

@@ -109,6 +109,13 @@ pub(crate) fn set_http_status(headers: &mut Headers, status: StatusCode) {
     );
 }
 
+/// Sets the status and the message of a call that a processor has answered. Without a `code`, its HTTP status decides.
+pub(crate) fn set_status_of_reply(headers: &mut Headers, status: StatusCode, code: Option<u8>) {
+    set_status(headers, Cause::ProcessorAnswered);
+    let code = code.unwrap_or(Code::of_http(status) as u8);
+    headers.insert(&GRPC_STATUS, HeaderValue::from(u16::from(code)));
+}
+
 /// The status of a call in the trailers of an endpoint.
 pub(crate) fn status_of_trailers(trailers: &HeaderMap) -> Option<u8> {
     trailers.get(&GRPC_STATUS)?.to_str().ok()?.parse().ok()

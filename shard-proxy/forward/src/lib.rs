@@ -43,6 +43,7 @@ mod datagrams;
 mod delivery;
 mod deprecated;
 mod destination;
+mod envoy;
 mod footprint;
 #[doc(hidden)]
 pub mod fuzz;
@@ -62,6 +63,7 @@ mod pipe;
 mod plane;
 mod policy;
 mod policy_events;
+mod processor;
 mod quota;
 mod receive;
 mod record;

@@ -20,6 +20,7 @@ use crate::budget::Limit;
 use crate::cause::Cause;
 use crate::context::{Client, Connection, Protocol};
 use crate::log::{Line, TunnelRecord, micros, policy_name, route_name};
+use crate::processor::AwaitingResponse;
 use crate::request_body::Progress;
 use crate::responses::{self, FinishedRequest, RequestTarget};
 use crate::reuse::{FreeList, Reusable, Reused, ReusedRc};
@@ -64,6 +65,8 @@ pub(crate) struct RequestRecord {
     pub(crate) upload: Option<ReusedRc<Progress>>,
     /// What the steps of the request do with its response.
     pub(crate) hooks: Option<ResponseHooks<BackendHandle>>,
+    /// The last processor that waits for the response. Only with `hooks`.
+    pub(crate) processors: Option<Box<AwaitingResponse>>,
     /// For the field `concurrency` of a policy.
     pub(crate) permit: Option<Box<Permit>>,
     /// Time from the end of the request to the head of the response.
@@ -161,6 +164,7 @@ impl RequestRecord {
             policy: None,
             upload: None,
             hooks: None,
+            processors: None,
             permit: None,
             latency: Duration::ZERO,
             timing: None,
@@ -404,9 +408,10 @@ impl RequestRecord {
         }
     }
 
-    /// Whether the response is an error of the proxy itself. A denial comes from an authorizer.
+    /// Whether the response is an error of the proxy itself. Authorizers and processors write their own responses.
     pub(crate) fn is_own_error(&self) -> bool {
-        self.cause.is_some_and(|cause| cause != Cause::Denied)
+        self.cause
+            .is_some_and(|cause| !matches!(cause, Cause::Denied | Cause::ProcessorAnswered))
     }
 
     /// Records the status of a gRPC call.

@@ -10,6 +10,7 @@ mod limits;
 mod mirror;
 mod pending;
 mod pick;
+mod process;
 mod retry;
 mod route;
 mod send;
@@ -102,18 +103,23 @@ pub(crate) async fn handle(
         let response = without_endpoint(cause, &rule, &mut record);
         with_response_filters(response, &rule)
     });
-    if record.hooks.is_some() && response.status().as_u16() >= 400 {
-        return Box::pin(finish_error(response, record, head_only)).await;
+    if record.hooks.is_some() && (response.status().as_u16() >= 400 || record.processors.is_some())
+    {
+        return Box::pin(finish_after_calls(response, record, head_only)).await;
     }
     finish(response, record, head_only)
 }
 
-async fn finish_error(
+/// For a response that processors must see, or that the page of a backend can replace.
+async fn finish_after_calls(
     mut response: Response<ResponseBody>,
     mut record: Reused<RequestRecord>,
     head_only: bool,
 ) -> Response<ResponseBody> {
-    error_page::replace(&mut response, &mut record, head_only).await;
+    process::process_response(&mut response, &mut record).await;
+    if response.status().as_u16() >= 400 {
+        error_page::replace(&mut response, &mut record, head_only).await;
+    }
     finish(response, record, head_only)
 }
 

@@ -1,6 +1,7 @@
 //! The body of a request: frame by frame, at the endpoint's pace, with sanitized trailers.
 
 mod checked;
+mod outbox;
 mod recording;
 mod tee;
 
@@ -31,6 +32,7 @@ use crate::throttle::Throttle;
 use crate::timer::Timer;
 
 pub(crate) use self::checked::{Buffer, CheckedBody};
+pub(crate) use self::outbox::Outbox;
 pub(crate) use self::recording::Recording;
 pub(crate) use self::tee::{CopyProgress, TeeBody};
 
@@ -236,6 +238,8 @@ pub(crate) enum RequestBody {
     Empty,
     /// That of a request of the shard itself.
     Full(Bytes),
+    /// That of a streaming call of the shard itself.
+    Streamed(Outbox),
     Http1(ClientBody, Length, ReusedRc<Progress>),
     Http2(ReceivedBody, Length, ReusedRc<Progress>),
     /// It may be sent again.
@@ -265,7 +269,7 @@ impl RequestBody {
     /// False if all of it is known to be in the shard.
     pub(crate) fn can_stall(&self) -> bool {
         match self {
-            Self::Empty | Self::Full(_) => false,
+            Self::Empty | Self::Full(_) | Self::Streamed(_) => false,
             Self::Http1(body, ..) => !body.has_arrived(),
             Self::Http2(body, ..) => !body.has_arrived(),
             Self::Replay(body) => body.can_stall(),
@@ -293,6 +297,7 @@ impl RequestBody {
         match self {
             Self::Empty => Length::Known(0),
             Self::Full(bytes) => Length::Known(bytes.len() as u64),
+            Self::Streamed(_) => Length::Chunked,
             Self::Http1(_, length, _) | Self::Http2(_, length, _) | Self::Mirror(_, length, _) => {
                 *length
             }
@@ -304,7 +309,7 @@ impl RequestBody {
 
     pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         match self {
-            Self::Empty | Self::Full(_) => None,
+            Self::Empty | Self::Full(_) | Self::Streamed(_) => None,
             Self::Http1(_, _, progress)
             | Self::Http2(_, _, progress)
             | Self::Mirror(_, _, progress) => Some(progress.clone()),
@@ -344,6 +349,7 @@ impl Body for RequestBody {
                 (progress.counted(body.poll_frame(cx)), progress)
             }
             Self::Mirror(body, _, progress) => (body.poll_frame(cx), progress),
+            Self::Streamed(body) => return body.poll_frame(cx),
             Self::Replay(body) => return body.poll_frame(cx),
             Self::Tee(body) => return body.poll_frame(cx),
             Self::Checked(body) => return body.poll_frame(cx),
@@ -356,6 +362,7 @@ impl Body for RequestBody {
         match self {
             Self::Empty => true,
             Self::Full(bytes) => bytes.is_empty(),
+            Self::Streamed(_) => false,
             Self::Http1(body, ..) => body.is_end_stream(),
             Self::Http2(body, ..) => body.is_end_stream(),
             Self::Mirror(body, ..) => body.is_end_stream(),

@@ -29,9 +29,11 @@ impl Fault {
     ) -> Option<Self> {
         match cause {
             // The backend's error also counts if the client does not read all of it.
-            None | Some(Cause::DownstreamClosed | Cause::Denied) => (status.as_u16() >= 500
-                || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
-            .then_some(Self::Backend),
+            None | Some(Cause::DownstreamClosed | Cause::Denied | Cause::ProcessorAnswered) => {
+                (status.as_u16() >= 500
+                    || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
+                .then_some(Self::Backend)
+            }
             Some(Cause::Overloaded | Cause::NoResources | Cause::UpstreamLimit | Cause::CutOff) => {
                 Some(Self::Platform)
             }
@@ -60,6 +62,7 @@ impl Fault {
                 | Cause::UpstreamTimeout
                 | Cause::UpstreamTruncated
                 | Cause::AuthorizerFailed
+                | Cause::ProcessorFailed
                 | Cause::IssuerFailed
                 | Cause::EndpointsBusy
                 | Cause::RetryConstraint

@@ -10,7 +10,6 @@ mod budget;
 mod choose;
 mod connect;
 mod connect_error;
-mod copies;
 mod endpoint;
 mod endpoint_policy;
 mod exchange;
@@ -21,6 +20,7 @@ mod keep_alive;
 mod message;
 mod opening;
 mod outcome;
+mod places;
 mod pool;
 mod proxy_header;
 mod raw;
@@ -49,8 +49,8 @@ use shard_proxy_table::Footprint;
 
 use self::budget::RetryBudget;
 use self::choose::{Endpoints, Place};
-use self::copies::CopiesInFlight;
 use self::endpoint_policy::EndpointPolicy;
+use self::places::Places;
 use self::retry_window::RetryWindow;
 use self::variants::Variant;
 use crate::config::ForwardConfig;
@@ -83,7 +83,7 @@ struct BackendCell {
     key: BackendKey,
     endpoints: ArcSwap<Endpoints>,
     retries: RetryBudget,
-    copies: CopiesInFlight,
+    places: Places,
     /// Only with a health check: when it last had a request, in milliseconds of `now_ms`; 0 for never.
     used_at_ms: AtomicU64,
 }
@@ -94,7 +94,7 @@ impl BackendHandle {
             key: key.clone(),
             endpoints: ArcSwap::from_pointee(endpoints),
             retries: RetryBudget::default(),
-            copies: CopiesInFlight::default(),
+            places: Places::default(),
             used_at_ms: AtomicU64::new(0),
         }))
     }

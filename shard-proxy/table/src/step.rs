@@ -24,6 +24,7 @@ mod head;
 mod identity;
 mod login;
 mod password;
+mod processor;
 mod rate_limit;
 mod response;
 mod session_claims;
@@ -50,6 +51,7 @@ pub use self::head::{Peer, RequestHead, ResponseHead, cookie, query_parameter};
 pub use self::identity::{ClaimHeaders, Identity, claim_values};
 pub use self::login::{Login, LoginPath, Logins};
 pub use self::password::Password;
+pub use self::processor::Processor;
 pub(crate) use self::rate_limit::LimitStage;
 pub use self::rate_limit::RateLimit;
 pub use self::response::{BodyChange, ResponseHooks};
@@ -77,6 +79,8 @@ pub enum Step<B> {
     BodyLimit(u64),
     /// An authorizer must allow the request.
     ExternalAuth(Arc<Authorizer<B>>),
+    /// A processor inspects the request.
+    Processor(Arc<Processor<B>>),
     /// Reads the token of a persistent session: after the authorizers, which can set it, and before the filters that can remove it.
     Session,
     /// A policy that cannot be served.
@@ -190,6 +194,8 @@ pub enum Need<'s, B> {
     Login(&'s Login<B>),
     /// Ask an authorizer.
     Call(&'s Authorizer<B>),
+    /// Send the request to a processor.
+    Process(&'s Arc<Processor<B>>),
 }
 
 /// How far a request has come in its steps.
@@ -383,6 +389,7 @@ impl<B> Step<B> {
     pub(crate) fn depends_on_path(&self) -> bool {
         match self {
             Self::ExternalAuth(_) => true,
+            Self::Processor(processor) => processor.spec.is_enforced(),
             Self::Actions(actions) => actions.answers_by_path(),
             Self::Authorization(authorization) => authorization.has_paths(),
             Self::Alternative(alternative) => alternative.step.depends_on_path(),
@@ -443,6 +450,7 @@ impl<B> Step<B> {
             }),
             Self::BodyLimit(bytes) => Flow::Need(Need::BodyLimit(*bytes)),
             Self::ExternalAuth(authorizer) => authorizer.on_request(),
+            Self::Processor(processor) => processor.on_request(),
             Self::Session => Flow::Need(Need::Session),
             Self::Fail => refuse(Cause::PolicyFailed),
             Self::ErrorPages(pages) => {

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     ApiKeyAuth, AuthProtocol, Authorization, BackendTarget, BasicAuth, ClientAddresses, Coding,
     Compression, Concurrency, Cors, ErrorPage, HeaderChanges, JwtAuth, KeySource, LimitKey,
-    NameValue, OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, RateLimit, Retry,
+    NameValue, OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, Processor, RateLimit, Retry,
 };
 use crate::policy_facts::PolicyDataKey;
 
@@ -78,6 +78,9 @@ pub enum PolicyField {
     /// `removeHeaders`, lower-case. Needs format level 4.
     #[n(19)]
     RemovedHeaders(#[n(0)] Vec<String>),
+    /// `processors`, in the order in which they get a request. Needs format level 4.
+    #[n(20)]
+    Processors(#[n(0)] Vec<Processor>),
 }
 
 impl PolicyField {
@@ -104,6 +107,7 @@ impl PolicyField {
             Self::ResponseHeaders(_) => "responseHeaders",
             Self::DefaultHeaders(_) => "defaultResponseHeaders",
             Self::RemovedHeaders(_) => "removeHeaders",
+            Self::Processors(_) => "processors",
         }
     }
 
@@ -122,7 +126,10 @@ impl PolicyField {
             Self::Compression(compression) => compression.codings.contains(&Coding::Brotli),
             Self::Cors(cors) => cors.matches_one_label.is_some(),
             Self::ErrorPages(pages) => pages.iter().any(|page| page.new_status.is_some()),
-            Self::ResponseHeaders(_) | Self::DefaultHeaders(_) | Self::RemovedHeaders(_) => true,
+            Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_)
+            | Self::Processors(_) => true,
             _ => false,
         }
     }
@@ -142,6 +149,7 @@ impl PolicyField {
             }
             Self::Oidc(login) => Vec::from_iter(&login.backend),
             Self::ExtAuth(authorizer) => vec![&authorizer.filter.target],
+            Self::Processors(all) => Vec::from_iter(all.iter().map(|one| &one.target)),
             Self::ErrorPages(pages) => {
                 Vec::from_iter(pages.iter().filter_map(|page| match &page.body {
                     PageBody::Backend(target) => Some(target),
@@ -163,6 +171,7 @@ impl PolicyField {
             })),
             Self::Oidc(login) => Vec::from_iter(&mut login.backend),
             Self::ExtAuth(authorizer) => vec![&mut authorizer.filter.target],
+            Self::Processors(all) => Vec::from_iter(all.iter_mut().map(|one| &mut one.target)),
             Self::ErrorPages(pages) => {
                 Vec::from_iter(pages.iter_mut().filter_map(|page| match &mut page.body {
                     PageBody::Backend(target) => Some(target),
@@ -291,6 +300,7 @@ impl fmt::Display for PolicyField {
                 f.write_str(&list(headers.iter().map(|header| &header.name)))
             }
             Self::RemovedHeaders(names) => f.write_str(&list(names)),
+            Self::Processors(processors) => f.write_str(&list(processors)),
             Self::BodyLimit(bytes) => write!(f, "at most {bytes} bytes"),
             Self::RateLimits(limits) => f.write_str(&list(limits)),
             Self::Compression(compression) => f.write_str(&list(

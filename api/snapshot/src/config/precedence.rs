@@ -54,7 +54,7 @@ enum Strength {
 pub enum Layer<'a> {
     /// All other claims.
     Common,
-    /// The enforced lists or limits of one level. A platform that blocks one address must not remove the allowlist of a tenant.
+    /// The enforced lists, limits or processors of one level. A platform that blocks one address must not remove the allowlist of a tenant.
     Enforced(TargetLevel),
     /// The claims of one Additive policy, which can have several targets above a rule.
     Own(&'a ObjectKey),
@@ -84,7 +84,9 @@ impl<'a> Precedence<'a> {
     pub fn layer(&self, field: &str) -> Layer<'a> {
         match self.strength {
             Strength::Additive(_) => Layer::Own(self.policy),
-            Strength::Overrides(level) if matches!(field, "clientIPs" | "rateLimits") => {
+            Strength::Overrides(level)
+                if matches!(field, "clientIPs" | "rateLimits" | "processors") =>
+            {
                 Layer::Enforced(level)
             }
             Strength::Overrides(_) | Strength::Defaults(_) => Layer::Common,

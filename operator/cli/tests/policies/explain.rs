@@ -345,3 +345,27 @@ fn explain_takes_credentials_as_curl_does() {
     guarded(&format!("satisfy: Any, {BASIC}, {JWT}"))
         .assert(&[("explain shop.test -u ann:x", &[FORWARDED, "(satisfy: Any)"])]);
 }
+
+#[test]
+fn processors_are_shown_with_their_limits() {
+    let operator = guarded(
+        "processors: [{name: waf, backendRef: {name: app, port: 80}, body: {maxSize: '4'}},
+           {name: trial, backendRef: {name: missing, port: 80}, mode: Observe}]",
+    );
+    let shown =
+        "waf (default/app:80; a body of at most 4 bytes), trial (invalid reference; only observes)";
+    operator.assert(&[
+        (
+            "explain shop.test -d 1234",
+            &[
+                shown,
+                "assumes the processor waf lets the request pass",
+                FORWARDED,
+            ],
+        ),
+        (
+            "explain shop.test -d 12345",
+            &["result 413", "processors of SecurityPolicy default/guard"],
+        ),
+    ]);
+}

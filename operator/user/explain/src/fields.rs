@@ -33,6 +33,7 @@ impl Field {
     pub fn annotations(&self) -> &'static str {
         match self.name {
             "failover" | "failoverTo" => "canary",
+            "processors" => "enable-modsecurity",
             name => api::ingress::annotations_of(name).unwrap_or("the ConfigMap of ingress-nginx"),
         }
     }

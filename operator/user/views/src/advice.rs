@@ -183,6 +183,14 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
             "the external authorizer is unreachable or slow, or its response is invalid",
             "check the pods and the log of the authorizer",
         ),
+        Cause::ProcessorAnswered => (
+            "an external processor, such as a firewall, has answered the request",
+            "read the log of the processor",
+        ),
+        Cause::ProcessorFailed => (
+            "an external processor is unreachable or slow, or its answer is invalid",
+            "check the pods of the processor; the log of the shard has the reason",
+        ),
         Cause::RetryConstraint => (
             "an attempt has failed, and the retry budget is used up",
             "repair the backend, or raise retryConstraint",

@@ -7,6 +7,7 @@
 //! | `hello` | the first bytes of a TLS connection |
 //! | `log` | records of the Raft log |
 //! | `manifests` | YAML, from the file to the translated entries |
+//! | `processor` | the answers of an external processor |
 //! | `snapshot` | keys, entries, facts and commands of the routing snapshot |
 
 mod manifests;
@@ -20,5 +21,6 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("hello", shard_proxy_forward::fuzz::hello),
     ("log", operator_consensus::fuzz::log),
     ("manifests", manifests::manifests),
+    ("processor", shard_proxy_forward::fuzz::processor),
     ("snapshot", snapshot::snapshot),
 ];

@@ -26,7 +26,9 @@ const DOMAIN: &str = "shardway.dev/";
 const DOMAIN_CONSTANT: &str = "POOL_GROUP";
 
 /// The names in our domain that the programs do not use as annotations, labels or condition types.
-const OTHER_NAMES: [&str; 6] = [
+const OTHER_NAMES: [&str; 8] = [
+    "shardway.dev/policy",               // filter metadata for processors
+    "shardway.dev/request",              // the same
     "shardway.dev/load-balancers-ready", // the readiness gate of the shards
     "shardway.dev/chart-shards",         // how the chart remembers its own value
     "shardway.dev/gateway-controller",   // the controller name

@@ -156,7 +156,9 @@ pub(super) fn convert_to_grpc(response: &mut Response<ResponseBody>, cause: Caus
     *response.body_mut() = ResponseBody::empty();
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    grpc::set_status(headers, cause);
+    if cause != Cause::ProcessorAnswered {
+        grpc::set_status(headers, cause);
+    }
     if cause == Cause::Denied {
         grpc::set_http_status(headers, status);
     }

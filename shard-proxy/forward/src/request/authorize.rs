@@ -98,14 +98,13 @@ pub(super) async fn authorize(
         timeout: question.options.map_or(TIMEOUT, |options| {
             Duration::from_millis(options.timeout_ms.into())
         }),
-        response_bytes_max: RESPONSE_BYTES_MAX,
         hash: &|key| super::send::hash(key, question.connection, question.parts),
     };
     let allows_on_failure = question
         .options
         .is_some_and(|options| options.allows_on_failure);
     let verdict =
-        call.run(request, memory)
+        call.run(request, memory, RESPONSE_BYTES_MAX)
             .await
             .and_then(|(response, trailers)| match protocol {
                 AuthProtocol::Http { .. }

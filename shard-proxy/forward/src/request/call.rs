@@ -1,4 +1,4 @@
-//! A request that the shard itself sends to an authorizer or an issuer, with its complete response.
+//! A request that the shard itself sends to an authorizer, a processor or an issuer.
 
 use std::time::Duration;
 
@@ -29,7 +29,6 @@ pub(super) struct Call<'a> {
     pub(super) namespace: &'a str,
     /// Time for all attempts, up to the end of the response.
     pub(super) timeout: Duration,
-    pub(super) response_bytes_max: usize,
     /// Selects the endpoint if the backend has `loadBalancing` by a hash.
     pub(super) hash: &'a dyn Fn(&HashKey) -> Option<u64>,
 }
@@ -40,11 +39,30 @@ impl Call<'_> {
         self,
         request: Request<Bytes>,
         memory: QuotaPart,
+        response_bytes_max: usize,
     ) -> Result<(Response<Bytes>, Headers), Cause> {
+        let (parts, bytes) = request.into_parts();
+        let has_body = parts.headers.contains_key(CONTENT_LENGTH) || !bytes.is_empty();
+        let body = || match has_body {
+            true => RequestBody::Full(bytes.clone()),
+            false => RequestBody::Empty,
+        };
+        let read =
+            async |response| receive(response, Buffer::new(memory, response_bytes_max)).await;
+        self.exchange(parts.into(), body, read).await?
+    }
+
+    /// Sends a request, and lets `read` take its response within the time limit. `body` is called for each attempt.
+    pub(super) async fn exchange<T>(
+        self,
+        parts: Parts,
+        body: impl Fn() -> RequestBody,
+        read: impl AsyncFnOnce(EndpointResponse) -> T,
+    ) -> Result<T, Cause> {
         let (mut attempted, mut has_queued) = (None, false);
         let call = async {
-            let response = send(&self, request, &mut attempted, &mut has_queued).await?;
-            receive(response, Buffer::new(memory, self.response_bytes_max)).await
+            let response = send(&self, parts, body, &mut attempted, &mut has_queued).await?;
+            Ok(read(response).await)
         };
         let result = tokio::time::timeout(self.timeout, call).await;
         // The queue has taken a part of the time, so the endpoint is not at fault.
@@ -62,7 +80,8 @@ impl Call<'_> {
 /// Repeats the call only if no endpoint has received it, or if an idle connection was closed.
 async fn send<'b>(
     call: &Call<'b>,
-    request: Request<Bytes>,
+    mut parts: Parts,
+    new_body: impl Fn() -> RequestBody,
     attempted: &mut Option<AttemptedEndpoint<'b>>,
     has_queued: &mut bool,
 ) -> Result<EndpointResponse, Cause> {
@@ -72,8 +91,6 @@ async fn send<'b>(
         timeout,
         ..
     } = *call;
-    let (parts, bytes) = request.into_parts();
-    let mut parts = Parts::from(parts);
     let (mut tried, mut cause) = (Vec::new(), Cause::NoEndpoint);
     if backend.is_asleep() {
         backend.wait_until_awake(Some(timeout)).await?;
@@ -93,13 +110,7 @@ async fn send<'b>(
         if endpoint.http2 {
             convert_to_http2(&mut parts)?;
         }
-        let mut body = Some(
-            if parts.headers.contains_key(CONTENT_LENGTH) || !bytes.is_empty() {
-                RequestBody::Full(bytes.clone())
-            } else {
-                RequestBody::Empty
-            },
-        );
+        let mut body = Some(new_body());
         let reuse = match attempt {
             0 => Reuse::Any,
             _ => Reuse::Never,

@@ -61,11 +61,10 @@ async fn fetch(status: StatusCode, record: &RequestRecord) -> Option<Response<By
         backend,
         namespace,
         timeout: TIMEOUT,
-        response_bytes_max: PAGE_BYTES_MAX,
         hash: &|_| None,
     };
     if memory.grow(CALL_BYTES)
-        && let Ok((page, _)) = call.run(request, memory).await
+        && let Ok((page, _)) = call.run(request, memory, PAGE_BYTES_MAX).await
         && !page.status().is_informational()
     {
         return Some(page);

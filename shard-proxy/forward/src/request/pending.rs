@@ -7,7 +7,6 @@
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::Steps;
@@ -206,15 +205,8 @@ impl Passage<'_> {
         let (rule, policies) = (&*routed.rule, routed.policies.as_deref());
         enter_rule(routed, self.record);
         self.drop_untrusted_trailers(policies);
-        let timeouts = policies.map_or(rule.timeouts(), |policies| {
-            policies.timeouts(rule.timeouts()).0
-        });
-        let limit = timeouts
-            .request_ms
-            .filter(|ms| *ms > 0)
-            .map(Duration::from_millis);
-        let deadline = limit.map(|limit| self.record.started + limit);
         let chain = Chain::of_rule(rule, policies, self.connection.tls);
+        let deadline = chain.deadline(self.record.started);
         let steps = self.run(chain, progress);
         match deadline {
             Some(deadline) => tokio::time::timeout_at(deadline.into(), steps)

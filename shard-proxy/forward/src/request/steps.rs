@@ -8,10 +8,12 @@ mod authenticate;
 mod external_auth;
 mod issuer;
 mod login;
+mod processor;
 mod rate_limit;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http::header::WWW_AUTHENTICATE;
@@ -84,6 +86,20 @@ impl<'s> Chain<'s> {
             claim_namespaces: policies.map_or(&[], |policies| &policies.claim_namespaces),
         }
     }
+
+    fn route(&self) -> Option<&'s api::RouteKey> {
+        self.rule.map(|rule| &*rule.route)
+    }
+
+    /// The end of `timeouts.request`.
+    pub(super) fn deadline(&self, started: Instant) -> Option<Instant> {
+        let own = self.rule?.timeouts();
+        let timeouts = self
+            .policies
+            .map_or(own, |policies| policies.timeouts(own).0);
+        let limit_ms = timeouts.request_ms.filter(|ms| *ms > 0)?;
+        Some(started + Duration::from_millis(limit_ms))
+    }
 }
 
 /// What the steps of a chain have done so far.
@@ -126,7 +142,7 @@ impl Passage<'_> {
         progress: &mut Progress,
     ) -> Result<Option<Need<'s, BackendHandle>>, Stop> {
         loop {
-            let route = chain.rule.map(|rule| &*rule.route);
+            let route = chain.route();
             let mut head = RequestHead::new(self.parts, self.path, self.client.ip(), route);
             head.peer = peer(self.connection);
             let need = match progress
@@ -172,8 +188,10 @@ impl Passage<'_> {
         progress: &mut Progress,
     ) -> Result<(), Stop> {
         while let Some(need) = self.run_ready(chain, progress)? {
-            // The authorizer of a rule comes after the login, and is trusted no more than its backend.
-            if matches!(need, Need::Call(_)) && chain.rule.is_some() {
+            // Processors and the authorizer of a rule come after the login, and are trusted no more than its backend.
+            if matches!(need, Need::Process(_))
+                || matches!(need, Need::Call(_)) && chain.rule.is_some()
+            {
                 self.remove_login_cookies();
             }
             let identity = progress.run.identity.as_deref();
@@ -285,7 +303,7 @@ impl Passage<'_> {
             Need::Password(step) => self.known_password(step),
             Need::Token(step) => self.known_token(step),
             Need::Login(step) => self.current_session(step, chain)?,
-            Need::Call(_) => None,
+            Need::Call(_) | Need::Process(_) => None,
         };
         Ok(identity.map_or(Met::NotYet, Met::Authenticated))
     }
@@ -311,6 +329,7 @@ impl Passage<'_> {
                 .authorize(authorizer, namespace, identity)
                 .await
                 .map(|()| Met::Passed),
+            Need::Process(processor) => self.process(processor, chain).await.map(|()| Met::Passed),
             Need::BodyLimit(_) | Need::Session | Need::Counter(_) | Need::ApiKey(_) => {
                 Ok(Met::NotYet)
             }
@@ -324,11 +343,16 @@ impl Passage<'_> {
         namespace: &str,
     ) -> Result<Bytes, Cause> {
         self.body.limit(bytes_max)?;
+        self.buffer_prefix(bytes_max, namespace).await
+    }
+
+    /// Receives the start of the body. The backend gets all of it later.
+    async fn buffer_prefix(&mut self, bytes_max: u64, namespace: &str) -> Result<Bytes, Cause> {
         continue_upload(self.connection, self.parts, self.body.progress().as_deref());
         let memory = self
             .connection
             .part_of(&self.connection.worker.buffered_bytes, namespace);
-        self.body.buffer(memory).await
+        self.body.buffer(bytes_max, memory).await
     }
 }
 

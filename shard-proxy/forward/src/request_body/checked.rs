@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use http_body::{Body, Frame};
 
 use super::{BodyState, Progress, RequestBody};
@@ -16,8 +16,10 @@ use crate::reuse::ReusedRc;
 /// The body of a client. Its trailers are dropped: no filter has checked them, and some servers merge them into the headers.
 pub(crate) struct CheckedBody {
     source: RequestBody,
-    /// All data, from [`CheckedBody::buffer`] until it is sent.
+    /// The start of the data, from [`CheckedBody::buffer`] until it is sent.
     buffered: Option<Bytes>,
+    /// The rest of the piece with which the buffer became full.
+    overflow: Bytes,
     received_bytes: u64,
     bytes_max: u64,
     has_source_ended: bool,
@@ -31,6 +33,7 @@ impl CheckedBody {
             has_source_ended: source.is_end_stream(),
             source,
             buffered: None,
+            overflow: Bytes::new(),
             received_bytes: 0,
             bytes_max: u64::MAX,
             drops_trailers: false,
@@ -63,28 +66,65 @@ impl CheckedBody {
             .ok_or(Cause::BodyTooLarge)
     }
 
-    /// Receives the whole body, unless an earlier call has. [`CheckedBody::limit`] must precede it.
+    /// Receives the first `bytes_max` bytes, and returns all that this call and earlier ones have received. After [`CheckedBody::limit`] with the
+    /// same number, that is the whole body.
     ///
     /// # Errors
-    /// If the body is too large or broken, if the client is too slow, or if `memory` cannot grow.
-    pub(crate) async fn buffer(&mut self, memory: QuotaPart) -> Result<Bytes, Cause> {
-        let Some(progress) = self.progress().filter(|_| !self.has_source_ended) else {
-            return Ok(self.buffered.clone().unwrap_or_default());
+    /// If the body is too large or broken, or if the client is too slow. If `memory` cannot grow; the body can then still be sent.
+    pub(crate) async fn buffer(
+        &mut self,
+        bytes_max: u64,
+        memory: QuotaPart,
+    ) -> Result<Bytes, Cause> {
+        self.drop_trailers();
+        let earlier = self.buffered.clone().unwrap_or_default();
+        let bytes_max = self
+            .source
+            .size_hint()
+            .exact()
+            .unwrap_or(u64::MAX)
+            .min(bytes_max) as usize;
+        let needs_more = !self.is_fully_buffered() && earlier.len() <= bytes_max;
+        let Some(progress) = self.progress().filter(|_| needs_more) else {
+            return Ok(earlier);
         };
-        let mut buffer = Buffer::new(
-            memory,
-            self.source.size_hint().exact().unwrap_or(self.bytes_max) as usize,
-        );
-        while !self.has_source_ended {
+        let mut buffer = Buffer::new(memory, bytes_max);
+        buffer.push(&earlier)?;
+        let filled = self.fill(&mut buffer, &progress).await;
+        let bytes = self.buffered.insert(buffer.freeze());
+        filled.map(|()| bytes.clone())
+    }
+
+    /// Receives data until the body ends, or until a byte does not fit.
+    async fn fill(&mut self, buffer: &mut Buffer, progress: &Progress) -> Result<(), Cause> {
+        loop {
+            let fitting = self
+                .overflow
+                .len()
+                .min(buffer.bytes_max - buffer.bytes.len());
+            buffer.push(&self.overflow[..fitting])?;
+            self.overflow.advance(fitting);
+            if !self.overflow.is_empty() {
+                return Ok(());
+            }
+            // An empty piece still holds its allocation.
+            self.overflow = Bytes::new();
+            if self.has_source_ended {
+                return Ok(());
+            }
             let data = tokio::select! {
                 biased;
                 data = poll_fn(|cx| self.poll_source(cx)) => data,
                 () = progress.stalls() => return Err(Cause::ClientTimeout),
             };
-            buffer
-                .push(&data.map_err(|_| progress.failure().unwrap_or(Cause::DownstreamClosed))?)?;
+            self.overflow =
+                data.map_err(|_| progress.failure().unwrap_or(Cause::DownstreamClosed))?;
         }
-        Ok(self.buffered.insert(buffer.freeze()).clone())
+    }
+
+    /// Whether [`CheckedBody::buffer`] has returned the whole body.
+    pub(crate) fn is_fully_buffered(&self) -> bool {
+        self.has_source_ended && self.overflow.is_empty()
     }
 
     pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
@@ -96,7 +136,7 @@ impl CheckedBody {
     }
 
     pub(super) fn is_end_stream(&self) -> bool {
-        self.has_source_ended && self.buffered.is_none()
+        self.is_fully_buffered() && self.buffered.is_none()
     }
 
     pub(super) fn poll_frame(
@@ -104,6 +144,9 @@ impl CheckedBody {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
         let mut data = self.buffered.take().unwrap_or_default();
+        if data.is_empty() {
+            data = std::mem::take(&mut self.overflow);
+        }
         while data.is_empty() && !self.has_source_ended {
             data = ready!(self.poll_source(cx))?;
         }

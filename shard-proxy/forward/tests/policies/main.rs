@@ -14,6 +14,8 @@ mod issuer;
 mod issuer_options;
 mod logins;
 mod passwords;
+mod processor;
+mod processors;
 mod rate_limits;
 mod session_claims;
 mod site;

@@ -319,7 +319,7 @@ pub fn remove_with_aliases(headers: &mut Headers, name: &str) {
 
 /// Whether two lower-case header names are equal if `_` counts as `-`.
 #[inline]
-pub(crate) fn is_alias(name: &str, other: &str) -> bool {
+pub fn is_alias(name: &str, other: &str) -> bool {
     let plain = |byte| if byte == b'_' { b'-' } else { byte };
     name.bytes().map(plain).eq(other.bytes().map(plain))
 }

@@ -12,7 +12,7 @@ use crate::filter::{compile_headers, header_name};
 use crate::invalid::InvalidValue;
 use crate::step::{
     AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Csrf, Login,
-    MakeBackend, Page, Password, RateLimit, Step, Token,
+    MakeBackend, Page, Password, Processor, RateLimit, Step, Token,
 };
 
 /// A field of a policy for one target.
@@ -62,6 +62,11 @@ impl<B> Effect<B> {
                     .map(compile)
                     .collect::<Result<_, _>>()
                     .map(Self::Steps);
+            }
+            PolicyField::Processors(specs) => {
+                let compile =
+                    |spec| Step::Processor(Arc::new(Processor::compile(spec, make_backend)));
+                return Ok(Self::Steps(specs.into_iter().map(compile).collect()));
             }
             PolicyField::ClientAddresses(spec) => {
                 Step::Addresses(Arc::new(AddressRules::compile(&spec)?))
@@ -146,6 +151,7 @@ impl<B> Field<B> {
             (Step::Login(own), Step::Login(other)) => Arc::ptr_eq(own, other),
             (Step::Authorization(own), Step::Authorization(other)) => Arc::ptr_eq(own, other),
             (Step::ExternalAuth(own), Step::ExternalAuth(other)) => Arc::ptr_eq(own, other),
+            (Step::Processor(own), Step::Processor(other)) => Arc::ptr_eq(own, other),
             (Step::BodyLimit(own), Step::BodyLimit(other)) => own == other,
             // The other fields come from only one policy.
             _ => std::mem::discriminant(own) == std::mem::discriminant(step),

@@ -11,7 +11,7 @@ use api_snapshot::config::{
 
 use super::PolicyEntry;
 use super::field::{Effect, Field};
-use crate::step::{Actions, Alternative, Cors, LimitStage, Step, denial_id};
+use crate::step::{Actions, Alternative, Cors, LimitStage, Processor, Step, denial_id};
 
 /// The fields in effect for a rule or a listener.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ fn position<B>(step: &Step<B>) -> u8 {
         Step::Login(_) => 9,
         Step::Authorization(_) => AUTHORIZATION,
         Step::BodyLimit(_) => 13,
-        Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => AUTHORIZERS,
+        Step::Processor(_) | Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => AUTHORIZERS,
         Step::Alternative(alternative) => position(&alternative.step),
     }
 }
@@ -288,8 +288,16 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
             own,
             None,
         ),
-        // An authorizer sets headers that the next one reads.
-        AUTHORIZERS => (AUTHORIZERS, 0, 0, Some(placed.authority)),
+        // An authorizer sets headers that the next one reads. A processor must not answer the clients that a more trusted authorizer refuses.
+        AUTHORIZERS => {
+            let follows_processors = !matches!(placed.step, Step::Processor(_));
+            (
+                AUTHORIZERS,
+                0,
+                0,
+                Some((placed.authority, follows_processors)),
+            )
+        }
         // The most specific limit comes first, so that the requests that it refuses do not use up the limit of other routes.
         FOR_ALL => (FOR_ALL, 0, u8::MAX - placed.level as u8, None),
         own => (own, 0, 0, None),
@@ -300,7 +308,7 @@ fn uses_identity<B>(step: &Step<B>) -> bool {
     match step {
         Step::Authorization(authorization) => authorization.needs_identity(),
         Step::RateLimit(limit) => limit.stage() == LimitStage::ByIdentity,
-        Step::ExternalAuth(_) => true,
+        Step::ExternalAuth(_) | Step::Processor(_) => true,
         _ => false,
     }
 }
@@ -403,6 +411,24 @@ impl<B> Policies<B> {
             Step::Alternative(one) if field.is_source_of(&one.step) => Some(one.group),
             _ => None,
         })
+    }
+
+    /// The headers that a processor cannot change: an enforced policy of a more trusted owner sets or removes them.
+    pub fn reserved_headers(&self, processor: &Arc<Processor<B>>) -> Vec<http::HeaderName> {
+        let step = Step::Processor(Arc::clone(processor));
+        let own = self.fields.iter().find(|field| field.is_source_of(&step));
+        let is_above = |field: &&Arc<Field<B>>| {
+            field.strategy != Strategy::Defaults && own.is_none_or(|own| field.level < own.level)
+        };
+        let names = |field: &Arc<Field<B>>| match field.steps() {
+            [Step::RemoveHeaders(names)] => names.to_vec(),
+            _ => field.identity_headers(),
+        };
+        self.fields
+            .iter()
+            .filter(is_above)
+            .flat_map(names)
+            .collect()
     }
 
     /// Whether a step answers preflight requests.

@@ -344,7 +344,7 @@ spec:
                   strategy Overrides or Additive still apply.
                 items:
                   pattern: >-
-                    ^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders)$
+                    ^(clientIPs|cors|csrf|basicAuth|apiKey|jwt|oidc|authorization|extAuth|removeHeaders|processors)$
                   type: string
                 maxItems: 16
                 minItems: 1
@@ -980,6 +980,113 @@ spec:
                   rule: has(self.secretRef) || has(self.clientID)
                 - message: set either discoveryURL or endpoints
                   rule: "!(has(self.discoveryURL) && has(self.endpoints))"
+              processors:
+                description: >-
+                  External processors, such as a web application firewall. They get each request
+                  in this order.
+                items:
+                  description: >-
+                    A gRPC service with the protocol ext_proc of Envoy. It can answer a request
+                    itself, or change headers.
+                  properties:
+                    backendRef:
+                      description: The service.
+                      properties:
+                        group:
+                          description: "API group; default: the core group."
+                          maxLength: 253
+                          nullable: true
+                          type: string
+                        kind:
+                          description: Service (default) or XBackend.
+                          enum:
+                          - Service
+                          - XBackend
+                          nullable: true
+                          type: string
+                        name:
+                          description: Name.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        namespace:
+                          description: "Default: that of the policy."
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        port:
+                          description: Required for a Service.
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 1.0
+                          nullable: true
+                          type: integer
+                      required:
+                      - name
+                      type: object
+                    body:
+                      description: "Sends the body of a request. Default: only its headers. The gRPC calls of a GRPCRoute always send only their headers."
+                      nullable: true
+                      properties:
+                        maxSize:
+                          description: At most 1Mi.
+                          minimum: 0.0
+                          pattern: ^[0-9]{1,9}(Ki|Mi|Gi)?$
+                          x-kubernetes-int-or-string: true
+                        onLarger:
+                          description: "For a larger body: Refuse (default) answers 413. With Prefix, the processor gets maxSize bytes, and the rest passes without a check."
+                          enum:
+                          - Refuse
+                          - Prefix
+                          nullable: true
+                          type: string
+                      required:
+                      - maxSize
+                      type: object
+                    metadata:
+                      additionalProperties:
+                        type: string
+                      description: >-
+                        Settings that the processor gets with each request, in the filter metadata
+                        shardway.dev/policy. At most 4 KiB.
+                      maxProperties: 16
+                      type: object
+                    mode:
+                      description: "Enforce (default), or Observe: the shard waits for the processor and counts its refusals, but each request passes unchanged."
+                      enum:
+                      - Enforce
+                      - Observe
+                      nullable: true
+                      type: string
+                    name:
+                      description: Unique in this policy. Logs and `shardway explain` show it.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    onFailure:
+                      description: "While the processor fails: Deny (default) or Allow."
+                      enum:
+                      - Deny
+                      - Allow
+                      nullable: true
+                      type: string
+                    responseHeaders:
+                      description: Whether the processor also gets the status and the headers of the response.
+                      nullable: true
+                      type: boolean
+                    timeout:
+                      description: "Time for each answer; default: 1s, from 10ms to 1m."
+                      nullable: true
+                      pattern: ^([0-9]{1,5}(h|m|s|ms)){1,4}$
+                      type: string
+                  required:
+                  - backendRef
+                  - name
+                  type: object
+                maxItems: 4
+                minItems: 1
+                type: array
               removeHeaders:
                 description: >-
                   Headers that clients cannot send, because backends trust them. They are removed
@@ -1120,7 +1227,8 @@ spec:
               rule: >-
                 has(self.disable) || has(self.clientIPs) || has(self.cors) || has(self.csrf) ||
                 has(self.basicAuth) || has(self.apiKey) || has(self.jwt) || has(self.oidc) ||
-                has(self.authorization) || has(self.extAuth) || has(self.removeHeaders)
+                has(self.authorization) || has(self.extAuth) || has(self.removeHeaders) ||
+                has(self.processors)
             - message: a policy on a route cannot have the strategy Overrides; remove strategy
               rule: "!has(self.strategy) || self.strategy != 'Overrides' || !has(self.targetRefs) || self.targetRefs.all(t, !(t.kind in ['HTTPRoute', 'GRPCRoute']))"
             - message: a policy that selects routes cannot have the strategy Overrides; remove strategy

@@ -1,6 +1,7 @@
 //! SecurityPolicy.
 
 mod login;
+mod processors;
 
 use api::path::normalise;
 use api::template::Template;
@@ -67,6 +68,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object> {
         spec.authorization.map(authorization),
         spec.ext_auth.map(|spec| decoder.ext_auth(spec)),
         (!spec.remove_headers.is_empty()).then(|| removed_headers(&spec.remove_headers)),
+        (!spec.processors.is_empty()).then(|| decoder.processors(spec.processors)),
     ];
     let fields = fields.into_iter().flatten().collect::<Result<_>>()?;
     let backends = decoder.backends;

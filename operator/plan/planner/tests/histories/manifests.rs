@@ -94,6 +94,9 @@ pub(crate) enum Field {
     AddedDenylist,
     AddedAllowlist,
     Password,
+    Firewall,
+    /// It replaces an inherited firewall, and refuses nothing.
+    ObservingFirewall,
     Exemption,
     BodyLimit,
     Timeout,
@@ -353,9 +356,19 @@ impl Policy {
                 Kind::SecurityPolicy,
                 json!({"basicAuth": {"secretRef": {"name": "users"}}}),
             ),
+            Field::Firewall | Field::ObservingFirewall => {
+                let mode = if matches!(self.field, Field::Firewall) {
+                    "Enforce"
+                } else {
+                    "Observe"
+                };
+                let firewall =
+                    json!({"name": "waf", "backendRef": {"name": "v2", "port": 80}, "mode": mode});
+                (Kind::SecurityPolicy, json!({"processors": [firewall]}))
+            }
             Field::Exemption => (
                 Kind::SecurityPolicy,
-                json!({"disable": ["clientIPs", "basicAuth"]}),
+                json!({"disable": ["clientIPs", "basicAuth", "processors"]}),
             ),
             Field::BodyLimit => (
                 Kind::TrafficPolicy,
@@ -508,6 +521,8 @@ fn any_policy() -> impl Strategy<Value = Policy> {
         Allowlist,
         Allowlist,
         Password,
+        Firewall,
+        ObservingFirewall,
         EnforcedAllowlist,
         Denylist,
         AddedDenylist,

@@ -169,6 +169,9 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
                 return Answer::Refused(None);
             }
             Flow::Next => return backend.map_or(Answer::Unserved, Answer::Backend),
+            Flow::Need(Need::Process(processor)) if !processor.spec.is_enforced() => {
+                run.pass(steps);
+            }
             Flow::Need(Need::BodyLimit(bytes)) if !request.is_large || bytes >= LARGE_BYTES => {
                 run.pass(steps);
             }

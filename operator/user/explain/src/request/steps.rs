@@ -5,14 +5,14 @@
 use std::sync::Arc;
 
 use api::RouteKey;
-use api_snapshot::config::KeySource;
+use api_snapshot::config::{KeySource, ProcessedBody};
 use api_snapshot::policy_facts::PolicyDataKey;
 use shard_proxy_table::message::Cause;
 use shard_proxy_table::step::{
     Flow, Identity, Login, LoginPath, Need, Password, Reply, RequestHead, Run, Step, Steps, Token,
     claim_values, names_issuer,
 };
-use shard_proxy_table::{Policies, Rule};
+use shard_proxy_table::{Policies, Rule, is_grpc};
 
 use super::Request;
 use crate::answer::{Answer, Outcome};
@@ -222,6 +222,7 @@ impl Passage<'_, '_> {
         let refuse = |cause| Met::Refused(Outcome::refuse(cause, source));
         let body_bytes = self.request.question.body.len() as u64;
         let unusable = &self.request.port.unusable_data;
+        let is_grpc_call = is_grpc(&self.request.parts.method, &self.request.parts.headers);
         let mut head = self.request.head(self.route);
         if let Some(key) = data_of(need, &head).filter(|key| unusable.contains(key)) {
             self.run.note_failure(Cause::PolicyFailed);
@@ -292,6 +293,20 @@ impl Passage<'_, '_> {
                     Met::Passed,
                 )
             }
+            Need::Process(processor) if !processor.spec.is_enforced() => return Met::Passed,
+            Need::Process(processor) => {
+                if matches!(processor.body(self.route, is_grpc_call), Some(ProcessedBody::Whole(max)) if body_bytes > max.into())
+                {
+                    return refuse(Cause::BodyTooLarge);
+                }
+                (
+                    format!(
+                        "the processor {} lets the request pass; it can change headers",
+                        processor.spec.name
+                    ),
+                    Met::Passed,
+                )
+            }
         };
         self.answer.assume(assumption);
         met
@@ -320,7 +335,11 @@ fn data_of<'s>(need: &Need<'s, Target>, head: &RequestHead<'_>) -> Option<&'s Po
                 KeySource::Remote { .. } => None,
             }
         }
-        Need::BodyLimit(_) | Need::Session | Need::Counter(_) | Need::Call(_) => None,
+        Need::BodyLimit(_)
+        | Need::Session
+        | Need::Counter(_)
+        | Need::Call(_)
+        | Need::Process(_) => None,
     }
 }
 

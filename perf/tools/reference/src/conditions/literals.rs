@@ -40,6 +40,8 @@ const OTHER_WORDS: &[&str] = &[
     "Certificate", "ClusterIssuer", "Issuer", "Backend",
     // Policies of other gateways.
     "AuthPolicy", "AuthorizationPolicy", "BackendTrafficPolicy", "ClientTrafficPolicy", "EnvoyExtensionPolicy", "RateLimitPolicy", "RequestAuthentication",
+    // A value of `onLarger`, and modes of a body in Envoy Gateway.
+    "Refuse", "Buffered", "BufferedPartial", "Streamed",
     // The name of a server.
     "Kestrel",
     // An error of rustls.

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 
+use crate::envoy::{HeaderValueOption, KeyValue, Status};
+
 #[derive(Message)]
 pub(super) struct CheckRequest {
     #[prost(message, optional, tag = "1")]
@@ -103,13 +105,6 @@ pub(super) struct CheckResponse {
     pub(super) error_response: Option<DeniedHttpResponse>,
 }
 
-/// `google.rpc.Status`, and `envoy.type.v3.HttpStatus`.
-#[derive(Message)]
-pub(super) struct Status {
-    #[prost(int32, tag = "1")]
-    pub(super) code: i32,
-}
-
 #[derive(Message)]
 pub(super) struct DeniedHttpResponse {
     #[prost(message, optional, tag = "1")]
@@ -132,25 +127,4 @@ pub(super) struct OkHttpResponse {
     pub(super) query_parameters_to_set: Vec<KeyValue>,
     #[prost(string, repeated, tag = "8")]
     pub(super) query_parameters_to_remove: Vec<String>,
-}
-
-#[derive(Message)]
-pub(super) struct HeaderValueOption {
-    #[prost(message, optional, tag = "1")]
-    pub(super) header: Option<KeyValue>,
-    #[prost(message, optional, tag = "2")]
-    pub(super) append: Option<bool>,
-    #[prost(int32, tag = "3")]
-    pub(super) append_action: i32,
-}
-
-/// `HeaderValue`, and `QueryParameter`.
-#[derive(Message)]
-pub(super) struct KeyValue {
-    #[prost(string, tag = "1")]
-    pub(super) key: String,
-    #[prost(string, tag = "2")]
-    pub(super) value: String,
-    #[prost(bytes = "vec", tag = "3")]
-    pub(super) raw_value: Vec<u8>,
 }

@@ -6,23 +6,21 @@ use std::time::UNIX_EPOCH;
 
 use api::BackendKey;
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, HOST, TE};
-use http::{HeaderName, HeaderValue, Request, StatusCode};
+use http::header::HOST;
+use http::{HeaderName, Request, StatusCode};
 use prost::Message;
 use shard_proxy_table::head::{Headers, Response};
 
 use super::messages::{
-    Address, AttributeContext, CheckRequest, CheckResponse, HeaderValueOption, HttpRequest,
-    OkHttpResponse, Peer, RequestAttributes, SocketAddress, Timestamp, TlsSession,
+    Address, AttributeContext, CheckRequest, CheckResponse, HttpRequest, OkHttpResponse, Peer,
+    RequestAttributes, SocketAddress, Timestamp, TlsSession,
 };
 use super::{Changes, Question, Verdict, deny};
+use crate::envoy::{call_head, framed, header_changes, headers, limited};
 use crate::grpc;
-use crate::header_change::{Action, HeaderChange};
+use crate::header_change::Action;
 use crate::headers::X_FORWARDED_PROTO;
 use crate::http1::Length;
-
-/// Entries of each list in a response.
-const ENTRIES_MAX: usize = 100;
 
 pub(super) fn request(
     question: &Question<'_>,
@@ -59,22 +57,9 @@ pub(super) fn request(
     };
     let message = CheckRequest {
         attributes: Some(attributes),
-    }
-    .encode_to_vec();
-    // The first byte says that the message is not compressed.
-    let body = [&[0][..], &(message.len() as u32).to_be_bytes(), &message].concat();
-    let authority = match question.filter.target.tls() {
-        Some(tls) => tls.server_name.clone(),
-        None => format!(
-            "{}.{}.svc:{}",
-            backend.name, backend.namespace, backend.port
-        ),
     };
-    Request::post("/envoy.service.auth.v3.Authorization/Check")
-        .header(HOST, authority)
-        .header(CONTENT_TYPE, "application/grpc")
-        .header(TE, "trailers")
-        .body(body.into())
+    let method = "/envoy.service.auth.v3.Authorization/Check";
+    call_head(method, &question.filter.target, backend).body(framed(&message).into())
 }
 
 fn peer(address: SocketAddr) -> Peer {
@@ -237,49 +222,4 @@ fn allow(question: &Question<'_>, response: &OkHttpResponse) -> Option<Verdict> 
         );
     }
     Some(Verdict::Allow(changes))
-}
-
-/// `default` applies without `append` and `append_action`. Envoy then replaces a header of the request, and appends one to the response
-/// (`ext_authz_grpc_impl.cc`).
-fn header_changes(options: &[HeaderValueOption], default: Action) -> Option<Vec<HeaderChange>> {
-    const UNSET: i32 = 0;
-    const ADD_IF_ABSENT: i32 = 1;
-    const OVERWRITE_IF_EXISTS_OR_ADD: i32 = 2;
-    const OVERWRITE_IF_EXISTS: i32 = 3;
-    let changes = headers(options)?
-        .into_iter()
-        .zip(options)
-        .map(|((name, value), option)| {
-            let action = match (option.append, option.append_action) {
-                (Some(true), _) => Action::Append,
-                (None, UNSET) => default,
-                (Some(false), _) | (None, OVERWRITE_IF_EXISTS_OR_ADD) => Action::Replace,
-                (None, ADD_IF_ABSENT) => Action::AddIfAbsent,
-                (None, OVERWRITE_IF_EXISTS) => Action::ReplaceIfPresent,
-                (None, _) => return None,
-            };
-            Some(HeaderChange {
-                action,
-                name,
-                value,
-            })
-        });
-    changes.collect()
-}
-
-fn headers(options: &[HeaderValueOption]) -> Option<Vec<(HeaderName, HeaderValue)>> {
-    let parse = |option: &HeaderValueOption| {
-        let header = option.header.as_ref()?;
-        let value = if header.raw_value.is_empty() {
-            header.value.as_bytes()
-        } else {
-            &header.raw_value
-        };
-        Some((header.key.parse().ok()?, value.try_into().ok()?))
-    };
-    limited(options)?.iter().map(parse).collect()
-}
-
-fn limited<T>(list: &[T]) -> Option<&[T]> {
-    (list.len() <= ENTRIES_MAX).then_some(list)
 }

@@ -130,11 +130,14 @@ impl Issuer {
             backend: &backend,
             namespace: &self.namespace,
             timeout: TIMEOUT,
-            response_bytes_max: DOCUMENT_BYTES_MAX,
             hash: &|_| None,
         };
         let response = call
-            .run(request.map_err(|error| error.to_string())?, memory)
+            .run(
+                request.map_err(|error| error.to_string())?,
+                memory,
+                DOCUMENT_BYTES_MAX,
+            )
             .await;
         let (response, _) =
             response.map_err(|cause| format!("{}: {}", cause.flag(), cause.text().trim_end()))?;

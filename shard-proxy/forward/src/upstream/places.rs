@@ -1,29 +1,37 @@
-//! Limits the copies of requests that are in flight to a backend at the same time.
+//! Limits the requests that the shard itself has in flight to a backend at the same time: copies for mirrors, and calls of processors.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::BackendHandle;
 use crate::quota::{Quota, QuotaPart};
 
 /// Copies in flight to one backend, for the whole shard. Mirrors are often test systems, which may be slow or hang.
 const COPIES_MAX: usize = 256;
+/// Requests that wait for one processor, for the whole shard. Its CPU is outside the scheduler, so only this divides it among tenants.
+const PROCESSOR_CALLS_MAX: usize = 1024;
 
-/// The copies in flight to one backend.
-#[derive(Debug)]
-pub(super) struct CopiesInFlight(Arc<Quota>);
-
-impl Default for CopiesInFlight {
-    fn default() -> Self {
-        Self(Quota::new(COPIES_MAX))
-    }
+/// The places at one backend. Most backends need none.
+#[derive(Debug, Default)]
+pub(super) struct Places {
+    copies: OnceLock<Arc<Quota>>,
+    processor_calls: OnceLock<Arc<Quota>>,
 }
 
 impl BackendHandle {
     /// Counts a copy of a request until the result is dropped. `None` if too many are in flight, for all or for the `namespace` of the route.
     pub(crate) fn copy_permit(&self, namespace: &str) -> Option<QuotaPart> {
-        let mut permit = self.0.copies.0.part(namespace);
-        permit.grow(1).then_some(permit)
+        take(&self.0.places.copies, COPIES_MAX, namespace)
     }
+
+    /// Counts a request that waits for this processor until the result is dropped. `None` if too many wait, for all or for the `tenant`.
+    pub(crate) fn processor_permit(&self, tenant: &str) -> Option<QuotaPart> {
+        take(&self.0.places.processor_calls, PROCESSOR_CALLS_MAX, tenant)
+    }
+}
+
+fn take(places: &OnceLock<Arc<Quota>>, max: usize, owner: &str) -> Option<QuotaPart> {
+    let mut permit = places.get_or_init(|| Quota::new(max)).part(owner);
+    permit.grow(1).then_some(permit)
 }
 
 #[cfg(test)]

@@ -1,0 +1,155 @@
+//! What the result of a processor means for its request, and the processing of the response.
+
+use std::time::Duration;
+
+use api_snapshot::config::ProcessorMode;
+use http::StatusCode;
+use http_body::Body;
+use shard_proxy_table::head::Response;
+use shard_proxy_table::step::Processor;
+
+use crate::cause::Cause;
+use crate::context::Connection;
+use crate::http1::has_body;
+use crate::policy_events::Event;
+use crate::processor::{
+    Answer, AwaitingResponse, Failure, Immediate, Phase, Stream, response_head,
+};
+use crate::record::RequestRecord;
+use crate::response_body::ResponseBody;
+use crate::upstream::BackendHandle;
+use crate::{grpc, respond};
+
+/// Time between two log lines of a worker.
+const LOG_PAUSE: Duration = Duration::from_secs(1);
+
+/// How the work of a processor on a request or a response has ended. `None`: the message can pass.
+pub(super) type Outcome = Result<Option<Box<Immediate>>, Failure>;
+
+/// Applies `mode` and `onFailure`, and logs what they hide. Returns the response that the client gets because of the processor, if any.
+pub(super) fn apply_outcome(
+    record: &RequestRecord,
+    processor: &Processor<BackendHandle>,
+    outcome: Outcome,
+) -> Option<(Response<ResponseBody>, Cause)> {
+    let (spec, connection) = (&processor.spec, &*record.connection);
+    let Connection {
+        worker, gateway, ..
+    } = connection;
+    match outcome.transpose()? {
+        Ok(reply) if spec.is_enforced() => {
+            let mut response = reply.response.map(ResponseBody::full);
+            if record.is_grpc {
+                let status = response.status();
+                grpc::set_status_of_reply(response.headers_mut(), status, reply.grpc_status);
+            }
+            Some((response, Cause::ProcessorAnswered))
+        }
+        Ok(reply) => {
+            worker.policies.events.count(Event::ProcessorObserved);
+            if worker.observed_logged.permits(LOG_PAUSE) {
+                let status = reply.response.status().as_u16();
+                let route = record.rule.as_ref().map(|rule| rule.route.to_string());
+                tracing::info!(
+                    gateway = gateway.label,
+                    route,
+                    processor = spec.name,
+                    status,
+                    "a processor that only observes would have answered a request"
+                );
+            }
+            None
+        }
+        Err(failure) => {
+            let passes = match spec.mode {
+                ProcessorMode::FailsClosed => false,
+                ProcessorMode::FailsOpen => !failure.always_refuses(),
+                ProcessorMode::Observes => true,
+            };
+            if worker.processor_logged.permits(LOG_PAUSE) {
+                let backend = spec.target.key().map(ToString::to_string);
+                tracing::warn!(gateway = gateway.label, processor = spec.name, backend, error = %failure, passes, "a processor failed");
+            }
+            if passes {
+                worker.policies.events.count(Event::ProcessorSkipped);
+                return None;
+            }
+            Some((
+                respond::failed(Cause::ProcessorFailed),
+                Cause::ProcessorFailed,
+            ))
+        }
+    }
+}
+
+/// Shows the response to each processor that waits for it, in the reverse order of the request. So the platform's processors decide last.
+pub(super) async fn process_response(
+    response: &mut Response<ResponseBody>,
+    record: &mut RequestRecord,
+) {
+    while let Some(waiting) = record.processors.take() {
+        let AwaitingResponse {
+            processor,
+            stream,
+            deadline,
+            earlier,
+        } = *waiting;
+        record.processors = earlier;
+        let asking = ask(stream, &processor, response);
+        let outcome = match deadline {
+            Some(deadline) => tokio::time::timeout_at(deadline.into(), asking).await.ok(),
+            None => Some(asking.await),
+        };
+        let replacement = match outcome {
+            Some(outcome) => apply_outcome(record, &processor, outcome),
+            None => Some((
+                respond::failed(Cause::UpstreamTimeout),
+                Cause::UpstreamTimeout,
+            )),
+        };
+        if let Some((new, cause)) = replacement {
+            (*response, record.cause) = (new, Some(cause));
+        }
+    }
+}
+
+async fn ask(
+    mut stream: Stream,
+    processor: &Processor<BackendHandle>,
+    response: &mut Response<ResponseBody>,
+) -> Outcome {
+    let (spec, status) = (&processor.spec, response.status());
+    let message = response_head(status, response.headers(), !response.body().is_end_stream());
+    let answer = stream
+        .ask(Phase::ResponseHead, [message], spec.timeout_ms)
+        .await?;
+    stream.close();
+    match answer {
+        Answer::Immediate(reply) => return Ok(Some(reply)),
+        Answer::Continue { mutation, .. } if spec.is_enforced() => {
+            *response.status_mut() = new_status(status, &mutation.pseudo_headers)?;
+            mutation.apply(response.headers_mut(), |_| false)?;
+        }
+        Answer::Continue { .. } => {}
+    }
+    Ok(None)
+}
+
+/// A status without a body cannot replace one with a body, or the reverse: the framing would no longer fit.
+fn new_status(
+    old: StatusCode,
+    pseudo_headers: &[(String, Vec<u8>)],
+) -> Result<StatusCode, Failure> {
+    let Some((_, text)) = pseudo_headers.iter().rfind(|(name, _)| name == ":status") else {
+        return Ok(old);
+    };
+    let fits = |new: &StatusCode| {
+        *new == old || new.as_u16() < 600 && has_body(false, *new) && has_body(false, old)
+    };
+    StatusCode::from_bytes(text)
+        .ok()
+        .filter(fits)
+        .ok_or(Failure::Unsupported(
+            "it sets an invalid status, or changes whether the response has a body",
+        ))
+}
