@@ -275,6 +275,8 @@ ingress:
   clientAuthorities: []
   # Secrets that the Ingresses of all namespaces can use in auth-secret, as NAMESPACE/NAME.
   passwordSecrets: []
+  # The Service of an external processor that replaces ModSecurity for Ingresses without rules of their own, as NAMESPACE/NAME:PORT.
+  firewall: ""
   # Whether the annotation ssl-passthrough has no effect. Set it if ingress-nginx runs without --enable-ssl-passthrough.
   ignorePassthrough: false
   # Whether clients get the answers of ingress-nginx also where the defaults of Shardway differ. Without defaultCertificate, the chart

@@ -67,6 +67,10 @@ ingress-nginx/ingress-nginx-controller
 - name: SHARDWAY_INGRESS_PASSWORD_SECRETS
   value: {{ join "," . | quote }}
 {{- end }}
+{{- with .Values.ingress.firewall }}
+- name: SHARDWAY_INGRESS_FIREWALL
+  value: {{ quote . }}
+{{- end }}
 {{- with .Values.ingress.authorizers }}
 - name: SHARDWAY_INGRESS_AUTHORIZERS
   value: {{ join "," . | quote }}

@@ -57,6 +57,9 @@ pub(crate) struct Migrate {
     /// Let several namespaces have paths on one host, as ingress-nginx does
     #[arg(long)]
     shared_hosts: bool,
+    /// The Service of an external processor that replaces ModSecurity for Ingresses without rules of their own
+    #[arg(long, value_name = "NAMESPACE/NAME:PORT")]
+    firewall: Option<operator_ingress::Firewall>,
     /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
     #[arg(long)]
     ignore_passthrough: bool,
@@ -145,6 +148,7 @@ impl Migrate {
             default_certificate: self.default_certificate.clone(),
             ignores_passthrough: self.ignore_passthrough,
             is_exact: self.exact,
+            firewall: self.firewall.clone(),
             ..Options::default()
         };
         let mut conversion = convert(&input.documents, input.config_map.as_ref(), &options);

@@ -18,7 +18,7 @@ pub(crate) struct Loaded {
 impl Loaded {
     pub(crate) fn new(manifests: Manifests) -> Self {
         let batch = manifests.load();
-        let (mut ingresses, mut index) = Served::with_empty_index(Settings::local());
+        let (mut ingresses, mut index) = Served::with_empty_index(ingress_settings());
         for event in batch.events {
             index.apply(event);
         }
@@ -39,6 +39,15 @@ impl Loaded {
         ingress_defects(&self.index, translation, &report, |object| {
             Some(json!(translation.status(object)?))
         })
+    }
+}
+
+/// The settings of `shardway up`. Its operator reads the same variable.
+pub(crate) fn ingress_settings() -> Settings {
+    let firewall = std::env::var("SHARDWAY_INGRESS_FIREWALL").ok();
+    Settings {
+        firewall: firewall.and_then(|text| text.parse().ok()),
+        ..Settings::local()
     }
 }
 

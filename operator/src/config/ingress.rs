@@ -1,7 +1,7 @@
 //! The flags for Ingresses.
 
 use api::{Kind, ObjectKey};
-use operator_ingress::Settings;
+use operator_ingress::{Firewall, Settings};
 use operator_objects::manifest::is_dns_subdomain;
 
 #[derive(Debug, clap::Args)]
@@ -61,6 +61,14 @@ pub(crate) struct IngressFlags {
     #[arg(long, env = "SHARDWAY_INGRESS_PASSWORD_SECRETS", value_name = "LIST", value_delimiter = ',', value_parser = |text: &str| object(Kind::Secret, text))]
     ingress_password_secrets: Vec<ObjectKey>,
 
+    /// The Service of an external processor that replaces ModSecurity for Ingresses without rules of their own
+    #[arg(
+        long,
+        env = "SHARDWAY_INGRESS_FIREWALL",
+        value_name = "NAMESPACE/NAME:PORT"
+    )]
+    ingress_firewall: Option<Firewall>,
+
     /// Ignore the annotation ssl-passthrough, as ingress-nginx does without --enable-ssl-passthrough
     #[arg(
         long,
@@ -93,6 +101,7 @@ impl IngressFlags {
             client_authorities: self.ingress_client_authorities.clone(),
             password_secrets: self.ingress_password_secrets.clone(),
             ignores_passthrough: self.ingress_ignore_passthrough,
+            firewall: self.ingress_firewall.clone(),
             is_exact: self.ingress_exact,
             is_local: !self.is_enabled(),
         })

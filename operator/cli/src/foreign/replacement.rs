@@ -17,12 +17,14 @@ enum Protection {
     Csrf,
     Cors,
     RateLimit,
+    Processor,
 }
 
-use Protection::{Authentication, Authorization, Cors, Csrf, RateLimit};
+use Protection::{Authentication, Authorization, Cors, Csrf, Processor, RateLimit};
 
 /// The fields of our SecurityPolicy and TrafficPolicy.
-const OWN: [(&str, Protection); 11] = [
+const OWN: [(&str, Protection); 12] = [
+    ("processors", Processor),
     ("basicAuth", Authentication),
     ("apiKey", Authentication),
     ("jwt", Authentication),
@@ -118,7 +120,7 @@ fn suffices(policy: &Document, given: &BTreeSet<Protection>) -> bool {
         _ if !spec["cors"].is_null() => &[Cors],
         // What an extension or an unknown field does is not known.
         "SecurityPolicy" => &[Authentication, Authorization, Csrf],
-        _ => &[Authentication, Authorization, Csrf, RateLimit],
+        _ => &[Authentication, Authorization, Csrf, RateLimit, Processor],
     };
     one_of.iter().any(|protection| given.contains(protection))
 }

@@ -12,7 +12,7 @@ use api_admin::plan::{NotCompared, Plan};
 use api_admin::{ObjectRef, Scope};
 use operator_effects::{Change, Problems, State};
 use operator_index::{Dirty, Index};
-use operator_ingress::{Served, Settings};
+use operator_ingress::Served;
 use operator_objects::spec::{Event, Object, Reference};
 use operator_objects::version::Version;
 use operator_objects::{Batch, Decoded, Provenance, manifest};
@@ -23,7 +23,7 @@ use serde_json::json;
 
 use crate::check;
 use crate::notes::missing_parents;
-use crate::offline::add_shared_address;
+use crate::offline::{add_shared_address, ingress_settings};
 
 type Objects = BTreeMap<ObjectKey, Object>;
 
@@ -261,7 +261,7 @@ fn placeholder_service(key: &ObjectKey, ports: &BTreeSet<u16>) -> Option<Object>
 }
 
 fn index_of<'a>(objects: impl Iterator<Item = &'a Object>) -> (Index, Served) {
-    let (mut ingresses, mut index) = Served::with_empty_index(Settings::local());
+    let (mut ingresses, mut index) = Served::with_empty_index(ingress_settings());
     for object in objects {
         index.apply(Event::Apply(object.clone()));
     }

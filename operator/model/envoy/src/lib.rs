@@ -14,6 +14,7 @@
 
 mod backend_traffic;
 mod client_traffic;
+mod extension;
 mod inheritance;
 mod output;
 mod security;
@@ -26,7 +27,7 @@ use api::Kind;
 use operator_ingress::{Conversion, Verdict};
 use operator_objects::Document;
 
-use self::spec::{Remainder, Spec};
+use self::spec::Spec;
 use self::targets::Targets;
 
 /// The API group of Envoy Gateway.
@@ -39,8 +40,6 @@ pub const KINDS: [(&str, &str); 4] = [
     ("ClientTrafficPolicy", "clienttrafficpolicies"),
     ("EnvoyExtensionPolicy", "envoyextensionpolicies"),
 ];
-
-const EXTENSIONS: &[Remainder] = &[("", Verdict::Refused, "Shardway runs no extensions")];
 
 /// A policy of Envoy Gateway, with the fields that replace it.
 struct Policy<'a> {
@@ -81,7 +80,7 @@ fn read<'a>(document: &'a Document, documents: &[Document]) -> Policy<'a> {
         "SecurityPolicy" => security::convert(&mut spec, document, documents),
         "BackendTrafficPolicy" => backend_traffic::convert(&mut spec),
         "ClientTrafficPolicy" => client_traffic::convert(&mut spec),
-        _ => EXTENSIONS,
+        _ => extension::convert(&mut spec, document, documents),
     };
     if spec
         .fields

@@ -252,7 +252,9 @@ impl Output {
             self.name_and_add(draft, &draft.source.name);
             let providers =
                 items(&draft.fields["jwt"]["providers"]).map(|provider| &provider["jwks"]);
-            let callers = providers.chain([&draft.fields["oidc"], &draft.fields["extAuth"]]);
+            let callers = providers
+                .chain([&draft.fields["oidc"], &draft.fields["extAuth"]])
+                .chain(items(&draft.fields["processors"]));
             let services =
                 callers.filter_map(|caller| service(&caller["backendRef"], &draft.namespace));
             let passwords = &draft.fields["basicAuth"]["secretRef"];

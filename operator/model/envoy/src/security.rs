@@ -9,10 +9,10 @@ use operator_ingress::Verdict::{Changed, Ignored, Omitted, Refused};
 use operator_objects::Document;
 use serde_json::{Value, json};
 
-use self::backends::backend;
+pub(crate) use self::backends::backend;
 use crate::spec::{Remainder, Spec};
 
-const OWN_CONNECTIONS: &str = "shards manage their connections; see the BackendPolicy";
+pub(crate) const OWN_CONNECTIONS: &str = "shards manage their connections; see the BackendPolicy";
 const OWN_CACHE: &str =
     "shards fetch the keys every 5 minutes, and for a token that no known key has signed";
 
@@ -43,9 +43,9 @@ const REMAINDERS: &[Remainder] = &[
 
 /// A policy, and the input that has its Backends.
 #[derive(Clone, Copy)]
-struct Context<'a> {
-    policy: &'a Document,
-    documents: &'a [Document],
+pub(crate) struct Context<'a> {
+    pub(crate) policy: &'a Document,
+    pub(crate) documents: &'a [Document],
 }
 
 pub(crate) fn convert(

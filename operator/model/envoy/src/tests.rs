@@ -80,6 +80,8 @@ fn fields_get_their_counterparts() {
         (security, format!("{}, oidc: {{{OIDC}, passThroughAuthHeader: true}}", JWT.replacen('{', "{optional: true, ", 1)), security, "/jwt/providers/0/issuer", json!("https://a.test")),
         (client, "headers: {earlyRequestHeaders: {remove: [Remote-User]}}".into(), security, "/removeHeaders", json!(["Remote-User"])),
         (client, "headers: {lateResponseHeaders: {addIfAbsent: [{name: A, value: b}]}}".into(), "TrafficPolicy", "/defaultResponseHeaders/0/value", json!("b")),
+        ("EnvoyExtensionPolicy", "extProc: [{backendRefs: [{name: waf, namespace: other, port: 9002}], failOpen: true, processingMode: {request: {body: Buffered, attributes: [source.address]}, response: {}}}]".into(), security, "/processors",
+            json!([{"name": "processor-1", "backendRef": {"name": "waf", "namespace": "other", "port": 9002}, "body": {"maxSize": "1Mi"}, "responseHeaders": true, "timeout": "200ms", "onFailure": "Allow"}])),
         (security, "csrf: {}".into(), security, "/csrf", json!({})),
         (backend, "compressor: [{type: Brotli, brotli: {}}, {type: Gzip}]".into(), "TrafficPolicy", "/compression/types", json!(["Brotli"])),
         (backend, "retry: {retryOn: {triggers: [gateway-error], httpStatusCodes: [500]}}".into(), "TrafficPolicy", "/retry", json!({"attempts": 2, "codes": [502, 503, 504]})),
@@ -117,6 +119,9 @@ fn a_lost_restriction_closes_its_targets() {
         ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {set: [{name: X-Role, value: guest}]}}".into(), "headers.earlyRequestHeaders"),
         ("ClientTrafficPolicy", "headers: {earlyRequestHeaders: {remove: [X-Inner]}}".into(), "headers.earlyRequestHeaders.remove"),
         ("SecurityPolicy", format!("{}, oidc: {{{OIDC}, forwardAccessToken: true}}", JWT.replace("name: a,", "audiences: [payroll],")), "jwt"),
+        ("EnvoyExtensionPolicy", "extProc: [{backendRefs: [{name: a, port: 80}], processingMode: {response: {body: Streamed}}}]".into(), "extProc[0].processingMode.response.body"),
+        ("EnvoyExtensionPolicy", "extProc: [{backendRefs: [{name: a, port: 80}], processingMode: {request: {body: FullDuplexStreamed}}}]".into(), "extProc[0].processingMode.request.body"),
+        ("EnvoyExtensionPolicy", "extProc: [{backendRefs: [{name: a, port: 80}], processingMode: {request: {attributes: [connection.mtls]}}}]".into(), "extProc[0].processingMode.request.attributes"),
         ("EnvoyExtensionPolicy", "lua: [{inline: x}]".into(), "lua"),
     ] {
         let conversion = convert(&[(kind, GATEWAY, &fields)]);

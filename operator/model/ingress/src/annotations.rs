@@ -10,6 +10,7 @@ use crate::Options;
 use crate::catalogue::{self, Scope, Support};
 use crate::config::{Config, Defaults};
 use crate::finding::{Findings, Verdict, finding_for_loss};
+use crate::firewall;
 use crate::ingress::Ingress;
 use crate::values::{self, Parsed};
 
@@ -128,6 +129,13 @@ impl<'a> Annotations<'a> {
                     Verdict::Ignored,
                     "as in ingress-nginx, it needs a backend-protocol with TLS",
                 );
+            }
+            Support::Missing
+                if self.options.firewall.is_some()
+                    && [firewall::ENABLE, firewall::CORE_RULES, firewall::SNIPPET]
+                        .contains(&name) =>
+            {
+                self.report(name, Verdict::Changed, firewall::NOTE);
             }
             Support::Missing => self.lose(name, note),
             Support::Unneeded => self.report(name, Verdict::Ignored, note),

@@ -13,6 +13,7 @@ pub(crate) use self::compression::Compression;
 pub use self::connections::cipher_suite;
 use crate::catalogue::{Scope, Support};
 use crate::finding::{Finding, Findings, Verdict, finding_for_loss};
+use crate::firewall::{self, Firewall, ModSecurity};
 use crate::snippet::{Block, Cases, Content, HeaderLine, Snippet, Source, Split, Variables};
 use crate::values::{self, Parsed, boolean, number};
 
@@ -80,6 +81,7 @@ pub(crate) struct Config {
     /// Whether the destination port 443 in a PROXY header means HTTPS.
     pub(crate) has_proxy_protocol: bool,
     pub(crate) compression: Compression,
+    pub(crate) mod_security: ModSecurity,
     /// An Ingress with one of them in an annotation is refused.
     pub(crate) forbidden_words: Vec<String>,
     pub(crate) forbids_snippets: bool,
@@ -112,6 +114,7 @@ impl Config {
     pub(crate) fn read(
         config_map: Option<&Document>,
         others: &[Document],
+        firewall: Option<&Firewall>,
         findings: &mut Findings,
     ) -> Self {
         let data = config_map.and_then(|map| map.object["data"].as_object());
@@ -171,6 +174,9 @@ impl Config {
                 .unwrap_or(308),
             without_redirect: keys.paths("no-tls-redirect-locations"),
             without_authentication: keys.paths("no-auth-locations"),
+            mod_security: firewall
+                .map(|firewall| keys.mod_security(firewall))
+                .unwrap_or_default(),
             key_with_actions: keys.key_with_actions,
             trusts_scheme,
             has_proxy_protocol,
@@ -329,6 +335,23 @@ impl Keys<'_> {
             );
         }
         is_off
+    }
+
+    fn mod_security(&mut self, firewall: &Firewall) -> ModSecurity {
+        let is_enabled = self.restriction(firewall::ENABLE, boolean) == Some(true);
+        let has_core_rules =
+            self.restriction("enable-owasp-modsecurity-crs", boolean) == Some(true);
+        if is_enabled {
+            self.report(firewall::ENABLE, Verdict::Changed, firewall::NOTE);
+            self.needs_actions(firewall::ENABLE);
+        }
+        let mut settings = ModSecurity::new(firewall.clone(), has_core_rules);
+        // An Ingress can enable ModSecurity, and would then rely on the rules in this snippet.
+        let snippet = self.restriction(firewall::SNIPPET, |text| Ok(text.to_owned()));
+        if let Err(cause) = settings.apply_snippet(&snippet.unwrap_or_default()) {
+            self.lose(firewall::SNIPPET, Scope::Host, &cause);
+        }
+        settings.enabled_if(is_enabled)
     }
 
     fn limit_status(&mut self) -> Option<u32> {

@@ -23,6 +23,7 @@ pub mod catalogue;
 mod config;
 mod escapes;
 mod finding;
+mod firewall;
 mod headers;
 mod host;
 mod ingress;
@@ -50,6 +51,7 @@ use operator_objects::Document;
 use self::config::Config;
 pub use self::config::{CONTROLLER_LABEL, cipher_suite, header_maps, is_config_of_controller};
 pub use self::finding::{Finding, Verdict};
+pub use self::firewall::Firewall;
 pub use self::host::Sample;
 use self::ingress::Ingress;
 pub use self::ingress::is_ingress;
@@ -78,6 +80,8 @@ pub struct Options {
     pub client_authorities: Option<Vec<ObjectKey>>,
     /// Likewise for `auth-secret`.
     pub password_secrets: Option<Vec<ObjectKey>>,
+    /// It replaces ModSecurity.
+    pub firewall: Option<Firewall>,
     /// Whether a Service that the input lacks does not exist.
     pub has_all_services: bool,
     /// The format level that the objects can need.
@@ -101,6 +105,7 @@ impl Default for Options {
             is_exact: false,
             client_authorities: None,
             password_secrets: None,
+            firewall: None,
             has_all_services: false,
             level: Level::MAX,
         }
@@ -129,7 +134,12 @@ pub fn convert(
     options: &Options,
 ) -> Conversion {
     let mut findings = BTreeSet::new();
-    let config = Config::read(config_map, documents, &mut findings);
+    let config = Config::read(
+        config_map,
+        documents,
+        options.firewall.as_ref(),
+        &mut findings,
+    );
     let services = Services::of_documents(documents);
     let around = Surroundings {
         config: &config,

@@ -244,6 +244,42 @@ fn the_passwords_of_another_namespace_need_the_consent_of_the_platform() {
 }
 
 #[test]
+#[rustfmt::skip] // a table
+fn modsecurity_without_own_rules_becomes_the_firewall_of_the_platform() {
+    const ON: &str = "# block\nSecRuleEngine On\nSecAuditLog /dev/stdout";
+    const RULE: &str = "SecRuleEngine On\nSecRule ARGS \"a\" \"id:1,deny\"";
+    let own = |snippet: &str| json!({"enable-modsecurity": "true", "enable-owasp-core-rules": "true", "modsecurity-snippet": snippet});
+    let for_all = |snippet: &str| json!({"enable-modsecurity": "true", "enable-owasp-modsecurity-crs": "true", "modsecurity-snippet": snippet});
+    let none = json!({});
+    for (config, annotations, level, expected) in [
+        (&none, own(ON), 4, "Enforce"),
+        (&none, own(""), 4, "Observe"),
+        (&none, json!({"enable-modsecurity": "true", "modsecurity-snippet": ON}), 4, "Observe"),
+        (&none, own("SecRuleEngine Off"), 4, "none"),
+        (&none, own(RULE), 4, "refused"),
+        (&none, own(ON), 3, "refused"),
+        (&none, json!({"modsecurity-snippet": RULE}), 4, "none"),
+        (&for_all(ON), json!({}), 4, "Enforce"),
+        (&for_all(ON), json!({}), 3, "refused"),
+        (&for_all(ON), json!({"enable-modsecurity": "false"}), 4, "none"),
+        (&for_all(ON), json!({"modsecurity-snippet": "SecRuleEngine DetectionOnly"}), 4, "Observe"),
+        (&for_all(ON), json!({"modsecurity-snippet": "SecRuleRemoveById 1"}), 4, "refused"),
+        (&for_all(RULE), json!({}), 4, "refused"),
+    ] {
+        let options = Options { firewall: "waf/waf:9002".parse().ok(), level: Level(level), ..Options::default() };
+        let conversion = convert(&[ingress("a/app", "a.test/", &annotations)], Some(&config_map(config)), &options);
+        let processor = conversion.specs("SecurityPolicy").first().map(|spec| spec["processors"][0].clone());
+        let result = match &processor {
+            _ if conversion.served().is_empty() => "refused",
+            Some(processor) => processor["mode"].as_str().unwrap_or("Enforce"),
+            None => "none",
+        };
+        assert_eq!(result, expected, "{config} {annotations} {level}: {:?}", conversion.findings);
+        assert_eq!(conversion.grants.len(), usize::from(["Enforce", "Observe"].contains(&result)));
+    }
+}
+
+#[test]
 fn no_value_adds_a_line_or_a_rule() {
     let enabling = json!({
         "enable-cors": "true", "affinity": "cookie", "auth-type": "basic", "auth-secret": "users", "rewrite-target": "/",

@@ -10,8 +10,8 @@ use super::Context;
 use crate::spec::Spec;
 use crate::targets::items;
 
-/// Our form of `backendRef` or `backendRefs` below a path. Null without one.
-pub(super) fn backend(spec: &mut Spec, path: &str, context: Context<'_>) -> Value {
+/// Our form of `backendRef` or `backendRefs` below a path, which can be empty. Null without one.
+pub(crate) fn backend(spec: &mut Spec, path: &str, context: Context<'_>) -> Value {
     let convert = |item: &mut Spec| {
         for name in ["group", "weight", "fallback"] {
             item.take(name);
@@ -27,11 +27,12 @@ pub(super) fn backend(spec: &mut Spec, path: &str, context: Context<'_>) -> Valu
             reference
         })
     };
-    let mut all = spec.each(&format!("{path}.backendRef"), convert);
-    all.extend(spec.each(&format!("{path}.backendRefs"), convert));
+    let below = |name| format!("{path}.{name}").trim_start_matches('.').to_owned();
+    let mut all = spec.each(&below("backendRef"), convert);
+    all.extend(spec.each(&below("backendRefs"), convert));
     if all.len() > 1 {
         spec.remark(
-            &format!("{path}.backendRefs"),
+            &below("backendRefs"),
             Changed,
             "only the first one gets calls",
         );

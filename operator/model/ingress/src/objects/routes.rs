@@ -95,8 +95,10 @@ impl<'a> Routes<'a> {
                         self.add_policies((kind, &name), skips_authentication, output);
                     }
                     Treatment::Upstream => {
-                        let security = json!({"clientIPs": {"deny": self.config.blocked}});
                         let key = &self.source.ingress.key;
+                        let refer = |service| output.refer(key, Kind::SecurityPolicy, service);
+                        let processors = self.config.mod_security.processors(refer);
+                        let security = json!({"clientIPs": {"deny": self.config.blocked}, "processors": processors});
                         output.add_policy(key, Kind::SecurityPolicy, (kind, &name), security);
                     }
                     Treatment::Reply => {}
@@ -230,6 +232,8 @@ impl<'a> Routes<'a> {
             }
             policy
         };
+        let refer = |service| output.refer(key, Kind::SecurityPolicy, service);
+        security["processors"] = settings.security.mod_security.processors(refer);
         if !self.config.blocked.is_empty() {
             let own = crate::services::items(&security["clientIPs"]["deny"])
                 .iter()

@@ -41,7 +41,7 @@ impl ControllerConfig {
             current: settings
                 .config_map
                 .is_none()
-                .then(|| Config::read(None, &[], &mut Findings::new())),
+                .then(|| Config::read(None, &[], settings.firewall.as_ref(), &mut Findings::new())),
             ..Self::default()
         }
     }
@@ -89,7 +89,7 @@ impl ControllerConfig {
         if self.data.is_none() || is_unread || !std::mem::take(&mut self.is_outdated) {
             return false;
         }
-        self.read(key.as_ref());
+        self.read(key.as_ref(), settings);
         true
     }
 
@@ -107,7 +107,7 @@ impl ControllerConfig {
             ..Self::default()
         };
         if self.current.is_some() {
-            copy.read(self.key(settings));
+            copy.read(self.key(settings), settings);
         }
         copy
     }
@@ -117,7 +117,7 @@ impl ControllerConfig {
         settings.config_map.as_ref().or(self.candidates.first())
     }
 
-    fn read(&mut self, key: Option<&ObjectKey>) {
+    fn read(&mut self, key: Option<&ObjectKey>, settings: &Settings) {
         let own = key
             .zip(self.data.as_ref())
             .map(|(key, data)| to_document(key, data));
@@ -127,7 +127,12 @@ impl ControllerConfig {
                 .filter_map(|(key, data)| Some(to_document(key, data.as_ref()?))),
         );
         self.findings.clear();
-        self.current = Some(Config::read(own.as_ref(), &headers, &mut self.findings));
+        self.current = Some(Config::read(
+            own.as_ref(),
+            &headers,
+            settings.firewall.as_ref(),
+            &mut self.findings,
+        ));
         self.findings = without_outdated(std::mem::take(&mut self.findings));
     }
 }

@@ -311,7 +311,14 @@ impl Context<'_> {
             || self
                 .settings
                 .authorizers
-                .contains(&Kind::Service.object(&grant.namespace, name))
+                .iter()
+                .chain(
+                    self.settings
+                        .firewall
+                        .iter()
+                        .map(|firewall| &firewall.service),
+                )
+                .any(|service| *service == Kind::Service.object(&grant.namespace, name))
     }
 
     /// Decoding is most of the cost, and a change leaves most objects as they are.

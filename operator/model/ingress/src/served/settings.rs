@@ -5,7 +5,7 @@ use api_snapshot::Level;
 use operator_index::{HostRights, Index};
 use operator_objects::spec::{Ingress, IngressClass};
 
-use crate::Options;
+use crate::{Firewall, Options};
 
 /// The decisions of the platform.
 #[derive(Debug, Clone, Default)]
@@ -31,6 +31,8 @@ pub struct Settings {
     pub client_authorities: Vec<ObjectKey>,
     /// Secrets that each Ingress can use in `auth-secret`.
     pub password_secrets: Vec<ObjectKey>,
+    /// It replaces ModSecurity.
+    pub firewall: Option<Firewall>,
     /// Whether `ssl-passthrough` has no effect.
     pub ignores_passthrough: bool,
     /// See [`Options::is_exact`].
@@ -77,6 +79,7 @@ impl Settings {
             ignores_passthrough: self.ignores_passthrough,
             client_authorities: (!self.is_local).then(|| self.client_authorities.clone()),
             password_secrets: (!self.is_local).then(|| self.password_secrets.clone()),
+            firewall: self.firewall.clone(),
             is_exact: self.is_exact,
             has_all_services: true,
             level,

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::{Authorizer, Surroundings};
 use crate::Options;
 use crate::annotations::Annotations;
+use crate::firewall::{self, ModSecurity};
 use crate::snippet::{HeaderLine, Snippet, Source};
 use crate::values::{self, Parsed, boolean, checked, list, one_of, ranges, token};
 
@@ -22,6 +23,9 @@ pub(crate) struct Security {
     pub(crate) password_secret: Option<ObjectKey>,
     pub(crate) authorizer: Option<Authorizer>,
     is_satisfied_by_any: bool,
+    pub(crate) mod_security: ModSecurity,
+    /// Whether the firewall refuses its requests, and not those of all Ingresses.
+    has_own_firewall: bool,
 }
 
 impl Security {
@@ -32,7 +36,11 @@ impl Security {
     ) -> Self {
         let (basic_auth, password_secret) =
             basic_auth(annotations, snippet.user_header.as_deref(), around.options).unzip();
+        let of_all = &around.config.mod_security;
+        let mod_security = mod_security(annotations, of_all);
         let mut security = Self {
+            has_own_firewall: mod_security.blocks() && !of_all.blocks(),
+            mod_security,
             allow: annotations
                 .value("allowlist-source-range", ranges)
                 .or_else(|| annotations.value("whitelist-source-range", ranges)),
@@ -86,7 +94,7 @@ impl Security {
     }
 
     pub(crate) fn restricts(&self) -> bool {
-        self.authenticates() || self.allow.is_some() || self.deny.is_some()
+        self.authenticates() || self.allow.is_some() || self.deny.is_some() || self.has_own_firewall
     }
 
     /// The fields of a SecurityPolicy for paths without authentication.
@@ -113,6 +121,24 @@ impl Security {
         policy["satisfy"] = json!((self.is_satisfied_by_any && has_alternatives).then_some("Any"));
         policy
     }
+}
+
+/// `of_all` has the settings of the ConfigMap.
+fn mod_security(annotations: &mut Annotations<'_>, of_all: &ModSecurity) -> ModSecurity {
+    let Some(firewall) = &annotations.options.firewall else {
+        return ModSecurity::default();
+    };
+    let mut own = of_all.clone();
+    if let Some(is_enabled) = annotations.value(firewall::ENABLE, boolean) {
+        let applies = is_enabled && annotations.require_actions(firewall::ENABLE);
+        own.firewall = applies.then(|| firewall.clone());
+    }
+    own.has_core_rules |= annotations.is_true(firewall::CORE_RULES);
+    let snippet = annotations.value(firewall::SNIPPET, |text| Ok(text.to_owned()));
+    if let Err(cause) = own.apply_snippet(&snippet.unwrap_or_default()) {
+        annotations.lose(firewall::SNIPPET, &cause);
+    }
+    own
 }
 
 fn basic_auth(
