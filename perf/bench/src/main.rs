@@ -28,6 +28,7 @@ mod one_shard;
 mod peers;
 mod policy;
 mod proc;
+mod processors;
 mod propagation;
 mod rollback;
 mod scale;
@@ -129,6 +130,8 @@ enum Bench {
     },
     /// CPU for the requests of 100 to 2,500 quiet tenants, and at rest, compared with HAProxy and nginx
     Pool(compare::PoolOptions),
+    /// CPU for a request with an external processor, compared with Envoy
+    Processors(processors::CpuOptions),
     /// Time from a new route to the swap of the table on its last shard
     Propagation {
         /// Existing routes, for one run each
@@ -212,6 +215,7 @@ fn main() -> ExitCode {
         Bench::PolicyKeys => policy::keys(),
         Bench::PolicyRates { seconds } => policy::rates(seconds),
         Bench::Pool(options) => compare::pool(&options),
+        Bench::Processors(options) => processors::cpu(&options),
         Bench::Soak(options) => soak::soak(options),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
         Bench::Proxy(options) => options.run(compare::proxy),

@@ -44,6 +44,8 @@ pub(crate) enum Suite {
         #[arg(long, value_name = "FILE")]
         program: PathBuf,
     },
+    /// Send requests through the same external processors behind Shardway and Envoy, and compare the results
+    Processors(crate::processors::Programs),
     /// Send malformed and ambiguous requests to Shardway, HAProxy, nginx and Envoy, and print what each forwards
     Requests(requests::Options),
     /// Send and read slowly on many connections, and fail if this delays other clients
@@ -66,6 +68,7 @@ impl Suite {
             Self::Curl => curl::run(),
             Self::Grpc { programs, network } => grpc::run(&programs, &network.enter()?),
             Self::H2spec { program } => h2spec::run(&program),
+            Self::Processors(programs) => crate::processors::suite(&programs),
             Self::Requests(options) => requests::run(&options),
             Self::Slow => slow::run(),
             Self::Tls { program } => tls::run(&program),

@@ -18,6 +18,8 @@ pub(crate) struct EnvoyConfig<'a> {
     pub(crate) filtered: &'a [(SocketAddr, Vec<Value>)],
     /// Address of the cluster `issuer`, for these filters.
     pub(crate) issuer: Option<SocketAddr>,
+    /// Further clusters with HTTP/2 for these filters: names and addresses.
+    pub(crate) grpc_services: &'a [(&'a str, &'a str)],
     /// Secrets for these filters.
     pub(crate) secrets: &'a [Value],
 }
@@ -64,12 +66,13 @@ impl EnvoyConfig<'_> {
                 {"lb_endpoints": [{"endpoint": {"address": at(BACKEND)}}]},
             ]},
         });
+        let options = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
+        let http2 = json!({options: {
+            "@type": format!("type.googleapis.com/{options}"),
+            "explicit_http_config": {"http2_protocol_options": {}},
+        }});
         if self.sends_http2 {
-            let options = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
-            cluster["typed_extension_protocol_options"] = json!({options: {
-                "@type": format!("type.googleapis.com/{options}"),
-                "explicit_http_config": {"http2_protocol_options": {}},
-            }});
+            cluster["typed_extension_protocol_options"] = http2.clone();
         }
         let mut listeners = Vec::from_iter(self.filtered.iter().map(|(address, filters)| {
             let (address, mut chain) = (address.to_string(), chain.clone());
@@ -84,6 +87,11 @@ impl EnvoyConfig<'_> {
         clusters.extend(self.issuer.map(|address| {
             json!({"name": "issuer", "load_assignment": {"cluster_name": "issuer", "endpoints": [
                 {"lb_endpoints": [{"endpoint": {"address": at(&address.to_string())}}]},
+            ]}})
+        }));
+        clusters.extend(self.grpc_services.iter().map(|(name, address)| {
+            json!({"name": name, "typed_extension_protocol_options": http2, "load_assignment": {"cluster_name": name, "endpoints": [
+                {"lb_endpoints": [{"endpoint": {"address": at(address)}}]},
             ]}})
         }));
         json!({"static_resources": {"listeners": listeners, "clusters": clusters, "secrets": self.secrets}})

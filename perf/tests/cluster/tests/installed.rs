@@ -5,6 +5,7 @@
 mod admission;
 mod console;
 mod doctor;
+mod firewall;
 mod helm_4;
 mod hostile;
 mod migrate;
@@ -19,7 +20,7 @@ use std::time::{Duration, Instant};
 
 use perf_cluster::install::{self, NAMESPACE, Package};
 use perf_cluster::{Cluster, down, up};
-use perf_testing::Counterpart::{Chromium, Page};
+use perf_testing::Counterpart::{Chromium, Page, Processors};
 use serde_json::Value;
 
 use crate::support::{DownOnPanic, home, programs, reason_to_skip};
@@ -69,6 +70,17 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             doctor::a_missing_right_is_named(cluster, package);
         },
     );
+}
+
+#[test]
+fn the_example_firewall_protects_all_gateways_and_survives_its_update() {
+    let Some(programs) = Processors.find() else {
+        return;
+    };
+    with_installation(&[], |cluster, package| {
+        the_quickstart_responds(cluster, package);
+        firewall::it_refuses_attacks(cluster, &package.root, &programs);
+    });
 }
 
 #[test]

@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 const PRELUDE: &str = r#"
 set -e
 touch .up
-exec 3>&2 > .output 2>&1
+exec 3>&2 >> .output 2>&1
 trap 'code=$?; [ $code = 0 ] || cat .output .up >&3; [ -z "$(jobs -p)" ] || kill $(jobs -p); wait; exit $code' EXIT
 expect() {
   for _ in $(seq 600); do
@@ -22,7 +22,7 @@ expect() {
   echo "the output lacks: $1"
   return 1
 }
-next_step() { exec > .output 2>&1; }
+next_step() { : > .output; }
 "#;
 
 const START_OF_TASKS: &str = "docs/tasks/README.md";
@@ -66,11 +66,18 @@ fn run(page: &str) {
     let script = script(&String::from_iter(
         pages.map(|page| fs::read_to_string(root().join(page)).unwrap()),
     ));
-    let path = format!(
+    let mut path = format!(
         "{}:{}",
         perf_e2e::bin().display(),
         std::env::var("PATH").unwrap()
     );
+    // These pages begin with `go install`, which would need the network.
+    if script.contains("shardway-waf") || script.contains("hello-processor") {
+        let Some(processors) = perf_testing::Counterpart::Processors.find() else {
+            return;
+        };
+        path = format!("{}:{path}", processors.display());
+    }
     let output = Command::new("bash")
         .args(["-c", &script])
         .current_dir(&directory)
@@ -112,6 +119,7 @@ guides! {
     the_quickstart_works: "api/examples/quickstart/README.md",
     the_first_tenant_works: "api/examples/first-tenant/README.md",
     the_move_from_ingress_works: "api/examples/from-ingress/README.md",
+    the_example_of_processors_works: "api/examples/processors/README.md",
     task_api_keys: "docs/tasks/api-keys.md",
     task_backend_tls: "docs/tasks/backend-tls.md",
     task_basic_auth: "docs/tasks/basic-auth.md",
@@ -121,6 +129,7 @@ guides! {
     task_cors: "docs/tasks/cors.md",
     task_error_pages: "docs/tasks/error-pages.md",
     task_external_auth: "docs/tasks/external-auth.md",
+    task_external_processor: "docs/tasks/external-processor.md",
     task_find_the_cause: "docs/tasks/find-the-cause.md",
     task_grpc: "docs/tasks/grpc.md",
     task_headers: "docs/tasks/headers.md",
@@ -138,6 +147,7 @@ guides! {
     task_timeouts: "docs/tasks/timeouts.md",
     task_traffic_splitting: "docs/tasks/traffic-splitting.md",
     task_undo: "docs/tasks/undo.md",
+    task_waf: "docs/tasks/waf.md",
 }
 
 fn names_in(folder: &str) -> impl Iterator<Item = String> {

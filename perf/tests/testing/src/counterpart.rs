@@ -23,6 +23,8 @@ pub enum Counterpart {
     Oauth2Proxy,
     /// The folder `operator/user/console/web`, if its packages are installed and the programs embed its page.
     Page,
+    /// The folder with the programs of `api/examples/processors`.
+    Processors,
 }
 
 impl Counterpart {
@@ -37,6 +39,7 @@ impl Counterpart {
             Self::NodeModules => "SHARDWAY_NODE_MODULES",
             Self::Oauth2Proxy => "SHARDWAY_OAUTH2_PROXY",
             Self::Page => "SHARDWAY_PAGE_SOURCES",
+            Self::Processors => "SHARDWAY_PROCESSORS",
         }
     }
 

@@ -71,7 +71,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let mut bin = build_optimised(PROGRAMS)?;
     let (needs_shipped_shard, with_envoy) = match name.to_str() {
         Some("grpc" | "policy-cpu" | "proxy" | "tls") => (true, true),
-        Some("l4" | "pool" | "soak") => (true, false),
+        Some("l4" | "pool" | "processors" | "soak") => (true, false),
         _ => (false, false),
     };
     let release_shard = bin.join("shard-proxy");
@@ -94,6 +94,9 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     if name == "pool" && !has_peers {
         command.arg("--peers");
         command.arg(setup::debian_13_proxies(&cache::tools())?);
+    }
+    if name == "processors" {
+        command.args(crate::go::processor_flags()?);
     }
     if name == "stores" {
         let etcd = perf_conda::OLD_ETCD.install(&cache::tools());

@@ -26,7 +26,7 @@ const KEPT_BYTES_MAX: usize = 128 * 1024;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
     /// Decoder
-    #[arg(value_parser = ["hello", "log", "manifests", "snapshot"])]
+    #[arg(value_parser = ["hello", "log", "manifests", "processor", "snapshot"])]
     name: String,
     /// Seconds to search
     #[arg(long, default_value_t = 600)]

@@ -9,6 +9,7 @@ mod cache;
 mod cluster;
 mod docs;
 mod fuzz;
+mod go;
 mod machine;
 mod neighbours;
 #[path = "../../../../operator/user/console/build/node.rs"]

@@ -35,6 +35,10 @@ const SUITES: &[Suite] = &[
     },
     suite("ingress", "the behavioural scenarios of ingress-nginx"),
     suite("providers", "logins with Keycloak and Dex"),
+    suite(
+        "processors",
+        "external processors and a firewall, next to Envoy",
+    ),
     suite("tls", "sslyze: versions, cipher suites, vulnerabilities"),
     suite("slow", "slowhttptest: slow clients"),
     Suite {
@@ -86,7 +90,7 @@ fn install_packages(name: &str) -> Result<(), String> {
             ("maven", "mvn"),
             OPENSSL,
         ],
-        "curl" => &[("curl", "/usr/bin/curl"), OPENSSL],
+        "curl" | "processors" => &[("curl", "/usr/bin/curl"), OPENSSL],
         "requests" => &[
             ("nginx-light", "/usr/sbin/nginx"),
             ("haproxy", "/usr/sbin/haproxy"),
@@ -102,7 +106,7 @@ fn install_packages(name: &str) -> Result<(), String> {
 fn require_programs(name: &str) -> Result<(), &'static str> {
     match name {
         "applications" => machine::conda().and_then(|()| node::require()),
-        "grpc" | "h2spec" | "providers" => machine::go(),
+        "grpc" | "h2spec" | "processors" | "providers" => machine::go(),
         "autobahn" => {
             let output = Command::new(python2()).arg("--version").output();
             output
@@ -237,26 +241,17 @@ fn install(name: &str) -> Result<Vec<OsString>, String> {
             run(script)?;
             vec!["--folder".into(), folder.into()]
         }
+        "processors" => crate::go::processor_flags()?,
         "requests" => envoy_flag(),
         "tls" => vec!["--program".into(), sslyze()?.into()],
         _ => Vec::new(),
     })
 }
 
-/// Builds programs of the Go module in `perf/bench/FOLDER`, and returns their folder. Go builds only what has changed.
+/// Builds programs of the Go module in `perf/bench/FOLDER`, and returns their folder.
 fn go(folder: &str, packages: &[String]) -> Result<PathBuf, String> {
     let programs = target().join("suites").join(folder);
-    fs::create_dir_all(&programs)
-        .map_err(|error| format!("create {}: {error}", programs.display()))?;
-    let mut go = Command::new("go");
-    go.current_dir(root().join("perf/bench").join(folder))
-        .env("CGO_ENABLED", "0")
-        .env("GOWORK", "off")
-        .env("GOTOOLCHAIN", "auto")
-        .args(["build", "-trimpath", "-o"])
-        .arg(&programs)
-        .args(packages);
-    run(go)?;
+    crate::go::build(&format!("perf/bench/{folder}"), packages, &programs)?;
     Ok(programs)
 }
 

@@ -49,11 +49,12 @@ pub(super) fn run(
         stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
     }
     stages.run_if("lints of our conformance tests", machine::go, || {
-        let mut go = Command::new("go");
-        go.args(["vet", "./..."])
-            .env("GOTOOLCHAIN", "auto")
-            .current_dir(root().join("perf/tests/conformance/ours"));
-        workspace::run(go)
+        vet("perf/tests/conformance/ours")
+    })?;
+    stages.run_if("lints of the processors", machine::go, || {
+        [crate::go::EXAMPLE_PROCESSORS, crate::go::TEST_PROCESSOR]
+            .into_iter()
+            .try_for_each(vet)
     })?;
     stages.run_if("observe", require_for_observe, || {
         workspace::run(xtask(&["observe", "--test"]))
@@ -173,4 +174,12 @@ fn xtask(arguments: &[&str]) -> Command {
     let mut command = workspace::xtask(arguments);
     command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
     command
+}
+
+fn vet(module: &str) -> Result<(), String> {
+    let mut go = Command::new("go");
+    go.args(["vet", "./..."])
+        .env("GOTOOLCHAIN", "auto")
+        .current_dir(root().join(module));
+    workspace::run(go)
 }

@@ -80,6 +80,7 @@ fn for_processes() -> Variables {
         ),
         (Counterpart::NodeModules, node_modules()),
         (Counterpart::Page, page::install()),
+        (Counterpart::Processors, crate::go::example_processors()),
     ];
     variables(results)
 }

@@ -1,0 +1,11 @@
+# Each HTTP request of each Gateway passes the firewall. Tenants can add processors, but cannot remove this one.
+apiVersion: shardway.dev/v1alpha1
+kind: SecurityPolicy
+metadata: {namespace: shardway-system, name: waf}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: GatewayClass, name: shardway}]
+  strategy: Additive
+  processors:
+  - name: waf
+    backendRef: {namespace: waf, name: waf, port: 9002}
+    body: {maxSize: 128Ki}
