@@ -33,6 +33,8 @@ pub mod types {
     /// The tenant may not use some settings for the Service of the Gateway, so the Service does not get them. Present only while it is
     /// True.
     pub const SETTINGS_OMITTED: &str = "shardway.dev/ServiceSettingsOmitted";
+    /// A ClientPolicy has `http3`, but the listener serves only HTTP/1.1 and HTTP/2. Present only while it is True.
+    pub const HTTP3_OMITTED: &str = "shardway.dev/HTTP3Omitted";
     /// A ClientPolicy targets the object (GEP-713). Present only while it is True.
     pub const CLIENT_POLICY_AFFECTED: &str = "shardway.dev/ClientPolicyAffected";
     /// A SecurityPolicy targets the object (GEP-713). Present only while it is True.
@@ -146,6 +148,8 @@ pub mod reasons {
         /// - `Programmed` False on ListenerSet: The Gateway does not allow the ListenerSet. Fix: Read `Accepted`.
         /// - `shardway.dev/ServiceSettingsOmitted` True on Gateway: The message lists the annotations and parameters that the Service
         ///   does not get. Fix: Remove the settings, or ask an administrator to allow them in `spec.service` of the Tenant.
+        /// - `shardway.dev/HTTP3Omitted` True on listener: The pool does not allow HTTP/3. Fix: Ask an administrator to set `spec.http3` of the
+        ///   ShardPool to Allowed.
         NOT_ALLOWED = "NotAllowed",
         /// - `Accepted` False on ListenerSet: The Gateway is not accepted. Fix: Read the status of the Gateway.
         /// - `Programmed` False on ListenerSet: The Gateway is not accepted. Fix: Read the status of the Gateway.
@@ -189,9 +193,12 @@ pub mod reasons {
         /// - `Accepted` False on listener: Another listener uses the port with an incompatible protocol. Fix: Use another port.
         /// - `Conflicted` True on listener: Another listener uses the port with an incompatible protocol. Fix: Use another port.
         /// - `Programmed` False on listener: The listener is not served because of the conflict. Fix: Read `Conflicted`.
+        /// - `shardway.dev/HTTP3Omitted` True on listener: A UDP listener has the port, or `proxyProtocol`, `tls` or `alpn` of a ClientPolicy
+        ///   rules HTTP/3 out. Fix: Follow the message.
         PROTOCOL_CONFLICT = "ProtocolConflict",
         /// - `Accepted` False on listener: The port cannot be bound or assigned, or the shared address does not have this port with this
         ///   protocol. Fix: Free the port, or use another one.
+        /// - `shardway.dev/HTTP3Omitted` True on listener: The UDP port cannot be bound or assigned. Fix: Free the port.
         PORT_UNAVAILABLE = "PortUnavailable",
         /// - `Accepted` False on listener: The protocol is not HTTP, HTTPS, TLS, TCP or UDP. A shared address supports only the first
         ///   three. Fix: Change the protocol, or use a class with an address for each Gateway.

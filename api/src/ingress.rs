@@ -76,6 +76,7 @@ pub fn annotations_of(field: &str) -> Option<&'static str> {
         "cors" => "enable-cors",
         "basicAuth" => "auth-secret",
         "extAuth" => "auth-url",
+        "processors" => "enable-modsecurity",
         "timeouts" => "proxy-read-timeout",
         "requestBody" => "proxy-body-size",
         "rateLimits" => "limit-rps, limit-rpm",

@@ -136,6 +136,8 @@ pool:
   # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: a new
   # shard with Gateways waits 10 s, which is enough without health checks. The installation guide lists values for clouds.
   loadBalancerDelaySeconds: 0
+  # Allowed: a ClientPolicy can turn HTTP/3 on. Your load balancer must support TCP and UDP on one port of a Service. Empty: Forbidden.
+  http3: ""
   # Format level of the operator's data, as in a ShardPool's spec.formatLevel. 0: the operator raises it a day after an upgrade, or when
   # an object needs it.
   formatLevel: 0

@@ -102,6 +102,13 @@ impl Plane for ShardPlane {
             .map_err(|error| PrepareFailure {
                 listener: error.listener().cloned(),
                 port_unavailable: matches!(error, PrepareError::Bind { .. }),
+                is_for_http3: matches!(
+                    error,
+                    PrepareError::Bind {
+                        is_for_http3: true,
+                        ..
+                    }
+                ),
                 message: Chain(&error).to_string(),
             })
     }

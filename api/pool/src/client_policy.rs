@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::Size;
 use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
 
-/// Each field is merged separately, and as a whole. proxyProtocol, timeouts, limits, headerCase and earlyHints apply to all listeners of a port.
+/// Each field is merged separately, and as a whole. proxyProtocol, timeouts, limits, headerCase, earlyHints and http3 apply to all listeners of a port.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "shardway.dev",
@@ -42,7 +42,7 @@ use crate::schema::{CIDR, DURATION, HEADER_NAME, ancestors};
     )
 )]
 #[serde(rename_all = "camelCase")]
-#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) || has(self.earlyHints) || has(self.ingressNginx)", "set or disable at least one field"))]
+#[x_kube(validation = ("has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) || has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) || has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) || has(self.earlyHints) || has(self.ingressNginx) || has(self.http3)", "set or disable at least one field"))]
 pub struct ClientPolicySpec {
     /// Gateways and ListenerSets in this namespace. A policy in the operator's namespace can also target a GatewayClass or a Tenant.
     #[schemars(length(min = 1, max = 16))]
@@ -54,9 +54,9 @@ pub struct ClientPolicySpec {
     /// Inherited fields that do not apply to the targets. Those from a policy with the strategy Overrides still apply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
-        length(min = 1, max = 12),
+        length(min = 1, max = 13),
         inner(pattern(
-            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx)$"
+            "^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx|http3)$"
         ))
     )]
     pub disable: Vec<String>,
@@ -88,7 +88,7 @@ pub struct ClientPolicySpec {
     pub header_case: Option<String>,
     /// Headers that backends get with each request.
     pub headers: Option<Headers>,
-    /// The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list.
+    /// The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list; it then serves HTTP/3 only if the list also has h3.
     #[schemars(length(min = 1, max = 8), inner(pattern("^[!-~]{1,64}$")))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub alpn: Option<Vec<String>>,
@@ -99,6 +99,19 @@ pub struct ClientPolicySpec {
     /// Backends get the headers of ingress-nginx: X-Scheme, X-Forwarded-Scheme, X-Original-Forwarded-For and X-Original-Forwarded-Host, but not Proxy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ingress_nginx: Option<IngressNginx>,
+    /// HTTPS listeners also serve HTTP/3, on the UDP port with their number. In a cluster, the ShardPool must allow it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub http3: Option<Http3>,
+}
+
+/// HTTP/3 over QUIC.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Http3 {
+    /// The UDP port in the header Alt-Svc, if clients reach the listener through another port. Default: the port of the listener.
+    #[schemars(range(min = 1, max = 65535))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub advertised_port: Option<i32>,
 }
 
 /// The request headers of ingress-nginx.

@@ -90,6 +90,11 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 600))]
     pub load_balancer_delay_seconds: Option<i32>,
+    /// Whether a ClientPolicy can turn HTTP/3 on: Forbidden (default) or Allowed. The Service of such a Gateway has a TCP and a UDP port
+    /// with one number. A load balancer that does not support this can stop serving both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("enum" = ["Forbidden", "Allowed"]))]
+    pub http3: Option<String>,
     /// The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
     /// it. Set the level of the older release before a rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -39,7 +39,7 @@ pub use self::address::{AddressRange, ClientAddresses};
 pub use self::client::{
     AddedHeaders, CertificateDetail, ClientField, ClientIp, ClientLimits, ClientSetting,
     ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
-    NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
+    Http3, NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
@@ -267,6 +267,19 @@ impl ListenerSpec {
             | ListenerProtocol::Tcp => PortKey::tcp(self.port),
             ListenerProtocol::Udp => PortKey::udp(self.port),
         }
+    }
+
+    /// The UDP port for HTTP/3, if its port serves that.
+    pub fn http3_port(&self) -> Option<PortKey> {
+        let mut fields = self.client_settings.iter().map(|setting| &setting.field);
+        fields
+            .any(|field| matches!(field, ClientField::Http3(_)))
+            .then(|| PortKey::udp(self.port))
+    }
+
+    /// [`ListenerSpec::port_key`], and [`ListenerSpec::http3_port`].
+    pub fn bound_ports(&self) -> impl Iterator<Item = PortKey> + use<> {
+        std::iter::once(self.port_key()).chain(self.http3_port())
     }
 }
 

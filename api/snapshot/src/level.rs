@@ -5,7 +5,7 @@
 //! | 1 | entries, facts, and the commands `Commit`, `Activate` and `Begin` |
 //! | 2 | stored specs; the commands `SetLevel` and `RestoreHistory`; `headerCase` and `dotSegments` in listeners |
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
-//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `actions` in rules; revoked certificates; the options of `oidc`, `jwt`, `cors`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
+//! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `actions` in rules; revoked certificates; the options of `oidc`, `jwt`, `cors`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints`, `http3` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
 //! See `operator/design/0017-format-levels.md` before you add a variant or a field.
 
@@ -40,7 +40,7 @@ impl Level {
     pub const SELECTORS: Self = Self(4);
     /// The first level at which a pin has the live version of its object.
     pub const LIVE_SPECS: Self = Self(4);
-    /// The first level with ALPN and early hints for listeners, and with failover and the PROXY protocol for backends.
+    /// The first level with ALPN, early hints and HTTP/3 for listeners, and with failover and the PROXY protocol for backends.
     pub const CONNECTION_OPTIONS: Self = Self(4);
     /// The first level at which shards know the owners of hostnames.
     pub const HOST_OWNERS: Self = Self(4);
@@ -124,7 +124,7 @@ impl ClientField {
     /// The level that this value needs.
     pub fn level(&self) -> Level {
         match self {
-            Self::Alpn(_) | Self::EarlyHints(_) => Level::CONNECTION_OPTIONS,
+            Self::Alpn(_) | Self::EarlyHints(_) | Self::Http3(_) => Level::CONNECTION_OPTIONS,
             Self::IngressNginx(_) => Level::NGINX_HEADERS,
             Self::Headers(_) => Level(3),
             Self::HeaderCase(_) => Level(2),

@@ -85,6 +85,10 @@ pub struct ShardUsage {
     #[cbor(n(17), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
     pub issuer_failures: Vec<IssuerFailure>,
+    /// Gateways that are leaving this shard, and still have QUIC connections here.
+    #[cbor(n(18), default, skip_if = "Vec::is_empty")]
+    #[serde(skip)]
+    pub draining_quic: Vec<GatewayKey>,
 }
 
 /// A batch that several reports contain. Its clones share it, and it is encoded only once.

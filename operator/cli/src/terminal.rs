@@ -21,7 +21,7 @@ const COLOURS: [(&str, AnsiColor); 5] = [
 ];
 
 /// Conditions that are False or absent if all is well.
-pub(crate) const NEGATIVE_CONDITIONS: [&str; 7] = [
+pub(crate) const NEGATIVE_CONDITIONS: [&str; 8] = [
     types::CONFLICTED,
     types::DEGRADED,
     types::INSECURE_FRONTEND_VALIDATION_MODE,
@@ -29,6 +29,7 @@ pub(crate) const NEGATIVE_CONDITIONS: [&str; 7] = [
     types::PARTIALLY_INVALID,
     types::POLICY_ANCESTORS_FULL,
     types::SETTINGS_OMITTED,
+    types::HTTP3_OMITTED,
 ];
 
 /// Spaces between the cells of a table, at least.

@@ -53,6 +53,8 @@ struct Waiting<'w> {
     output: Output,
     /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
     skips_other_classes: bool,
+    /// Whether a warning counts as a failure, so that the object is checked again.
+    repeats_warnings: bool,
 }
 
 #[derive(Default)]
@@ -114,11 +116,13 @@ pub(crate) async fn until_served(
     Box::pin(skip_unserved_ingresses(client, &mut ids, true)).await?;
     let mut waiting = Waiting {
         output,
+        repeats_warnings: true,
         ..Waiting::new(goals, ids, true)?
     };
     waiting.run(client, None, end).await;
-    // A changed annotation gives no new generation, so a refusal can be that of the previous version.
+    // A changed annotation gives no new generation, so a refusal can be that of the previous version. And a warning can be about an object that follows.
     if !waiting.failures.is_empty() {
+        waiting.repeats_warnings = false;
         tokio::time::sleep(SETTLE).await;
         waiting.objects.extend(
             waiting
@@ -220,6 +224,7 @@ impl<'w> Waiting<'w> {
         Ok(Self {
             goals,
             skips_other_classes: ids.len() > 1,
+            repeats_warnings: false,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
             output: Output::default(),
@@ -302,6 +307,9 @@ impl<'w> Waiting<'w> {
             .goals
             .verdict(id.resource, observation, pending.uid.as_deref())
         {
+            Verdict::Met(message, problems) if self.repeats_warnings && !problems.is_empty() => {
+                self.failures.push((id.clone(), message));
+            }
             Verdict::Met(message, problems) => {
                 self.output.progress(&format!("{id} {message}"));
                 for problem in problems {

@@ -73,7 +73,8 @@ impl Pipeline {
                     (blocks, refusal.port_unavailable, refusal.entry)
                 {
                     let message = format!("{}: {}", refusal.shard, refusal.message);
-                    self.port_unavailable(&gateway, &listener, message).await;
+                    self.port_unavailable(&gateway, &listener, refusal.is_for_http3, message)
+                        .await;
                 }
                 self.update_statuses_of(&gateway, &[]);
             }
@@ -112,9 +113,10 @@ impl Pipeline {
         &mut self,
         gateway: &GatewayKey,
         listener: &ListenerKey,
+        is_for_http3: bool,
         message: String,
     ) {
-        let Some((port, binding)) = self.planner.binding_of(gateway, listener) else {
+        let Some((port, binding)) = self.planner.binding_of(gateway, listener, is_for_http3) else {
             return;
         };
         match probe(binding, port.transport) {

@@ -98,6 +98,7 @@ mod tests {
                 revision: Revision(committed),
                 entry: None,
                 port_unavailable: false,
+                is_for_http3: false,
                 message: "no".into(),
             };
             let progress = GatewayProgress {

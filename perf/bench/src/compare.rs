@@ -2,6 +2,7 @@
 
 mod fleet;
 mod grpc;
+mod http3;
 mod l4;
 mod pool;
 mod proxy;
@@ -11,6 +12,7 @@ mod tls;
 
 pub(crate) use self::fleet::Options;
 pub(crate) use self::grpc::grpc;
+pub(crate) use self::http3::{Http3Options, http3};
 pub(crate) use self::l4::l4;
 pub(crate) use self::pool::{PoolOptions, pool};
 pub(crate) use self::proxy::proxy;

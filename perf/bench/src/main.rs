@@ -98,6 +98,8 @@ enum Bench {
         #[arg(long, default_value_t = 200)]
         samples: usize,
     },
+    /// CPU for requests over HTTP/3 and the memory of an idle connection, compared with HAProxy and nginx
+    Http3(compare::Http3Options),
     /// Cold start with many Ingresses, and the cost of a change and of a request, compared with the equivalent routes
     Ingress(ingress::Options),
     /// Instructions of a shard for each request; fails at 1% more than the accepted figures
@@ -204,6 +206,7 @@ fn main() -> ExitCode {
         Bench::Console(options) => console::console(options),
         Bench::Grpc(options) => options.run(compare::grpc),
         Bench::Hosts { hosts, samples } => propagation::hosts(hosts, samples),
+        Bench::Http3(options) => compare::http3(&options),
         Bench::Ingress(options) => ingress::ingress(options),
         Bench::Instructions(options) => instructions::instructions(&options),
         Bench::L4(schedule) => compare::l4(schedule),

@@ -6,6 +6,7 @@ mod bodies;
 mod curl;
 mod grpc;
 mod h2spec;
+mod http3;
 mod network;
 mod requests;
 mod slow;
@@ -44,6 +45,8 @@ pub(crate) enum Suite {
         #[arg(long, value_name = "FILE")]
         program: PathBuf,
     },
+    /// Send requests over HTTP/3 with curl, quic-go and Chromium
+    Http3(http3::Options),
     /// Send requests through the same external processors behind Shardway and Envoy, and compare the results
     Processors(crate::processors::Programs),
     /// Send malformed and ambiguous requests to Shardway, HAProxy, nginx and Envoy, and print what each forwards
@@ -68,6 +71,7 @@ impl Suite {
             Self::Curl => curl::run(),
             Self::Grpc { programs, network } => grpc::run(&programs, &network.enter()?),
             Self::H2spec { program } => h2spec::run(&program),
+            Self::Http3(options) => http3::run(&options),
             Self::Processors(programs) => crate::processors::suite(&programs),
             Self::Requests(options) => requests::run(&options),
             Self::Slow => slow::run(),

@@ -1,8 +1,11 @@
 #!/bin/sh
 # Unpacks packages of Debian 13, with all their libraries, into the current folder. Needs no root, and changes nothing outside the folder.
-# The arguments are NAME=VERSION. For each, bin/NAME starts usr/sbin/NAME with the loader of Debian 13.
+# The arguments are NAME=VERSION. For each, bin/NAME starts usr/sbin/NAME or usr/bin/NAME with the loader of Debian 13.
 set -eu
 mirror=$(apt-get update --print-uris | sed -n "s|^'\(.*/debian\)/dists/.*|\1|p" | head -n 1)
+# Ubuntu has no mirror of Debian in its sources, but python-apt names one.
+known=/usr/share/python-apt/templates/Debian.info
+[ -n "$mirror" ] || [ ! -f "$known" ] || mirror=$(sed -n 's|^BaseURI: \(.*/debian\)/*$|\1|p' "$known" | head -n 1)
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 if [ -z "$mirror" ] || [ ! -f "$keyring" ]; then
     echo "this needs a mirror of Debian in the sources of apt, and the package debian-archive-keyring" >&2
@@ -28,7 +31,9 @@ for package in "$@"; do
 #!/bin/sh
 usr=$(dirname "$0")/../usr
 libraries=$(echo "$usr"/lib/*-linux-gnu)
-exec "$libraries"/ld-linux-*.so.* --library-path "$libraries" "$usr/sbin/$(basename "$0")" "$@"
+program=$usr/sbin/${0##*/}
+[ -e "$program" ] || program=$usr/bin/${0##*/}
+exec "$libraries"/ld-linux-*.so.* --library-path "$libraries" "$program" "$@"
 END
 done
 chmod +x bin.new/*

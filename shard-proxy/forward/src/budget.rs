@@ -198,6 +198,13 @@ impl Account {
         }
     }
 
+    /// Whether the budget limits the number or the rate of connections.
+    pub(crate) fn limits_connections(&self) -> bool {
+        self.connection_rate.is_limited()
+            || self.connections_max.load(Relaxed) != 0
+            || self.client_connections_max.load(Relaxed) != 0
+    }
+
     /// How long a new connection must wait for the rate of connections.
     pub(crate) fn connection_delay(&self) -> Duration {
         self.delay(&self.connection_rate, 1, Limit::ConnectionRate)

@@ -43,13 +43,13 @@ connection_causes! {
     TlsLeft = "tls_left";
     /// No request began in time.
     NoRequest = "no_request";
-    /// An HTTP/2 client reset too many requests too soon.
+    /// A client of HTTP/2 or HTTP/3 reset too many requests too soon.
     Resets = "resets";
     /// An HTTP/2 client did not read its responses, or read them too slowly.
     Unread = "unread";
     /// An HTTP/2 client reached another limit for its connection, which the error names.
     Http2Limit = "http2_limit";
-    /// An HTTP/2 client sent nothing, and did not answer a PING.
+    /// A client of HTTP/2 or HTTP/3 sent nothing, and did not answer a PING.
     PingTimeout = "ping_timeout";
     /// The connection ended before its peer had acknowledged the last bytes.
     Undelivered = "undelivered";

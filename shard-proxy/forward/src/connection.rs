@@ -6,11 +6,13 @@
 //!   Tls  -- ClientHello --> HTTPS listener:            handshake --> HTTP session
 //!                           TLS listener, Terminate:   handshake --> tunnel
 //!                           TLS listener, Passthrough: ------------> tunnel
+//!   QUIC -- ClientHello --> HTTPS listener:            handshake --> HTTP/3 session
 //! ```
 
 mod hello;
 mod http1;
 mod http2;
+mod http3;
 mod port_policy;
 mod proxy_header;
 
@@ -30,9 +32,12 @@ use tokio_rustls::server::{StartHandshake, TlsStream};
 
 pub(crate) use self::hello::compare_server_names;
 use self::hello::{Hello, Refusal, read_hello, refuse_server_name};
+pub(crate) use self::http3::serve as serve_quic;
 use crate::cause::{ConnectionCause, ConnectionFailure};
 use crate::client_certificates::ForwardedChain;
-use crate::context::{Client, Connection, OpenConnection, Phase, Protocol, Socket, SocketProtocol};
+use crate::context::{
+    Client, Connection, NoSeat, OpenConnection, Phase, Protocol, Socket, SocketProtocol,
+};
 use crate::http1_connection::Http1Connection;
 use crate::log;
 use crate::stream::{ClientStream, first_bytes};
@@ -95,18 +100,58 @@ pub(crate) fn serve(
             }
             SocketProtocol::Udp => Ok(()), // it has no connections
         };
-        if let Err(ConnectionFailure { cause, error }) = served {
-            let error = error.as_ref().map(|error| error as _);
-            log::connection_failed(
-                &client.worker,
-                &client.socket.gateway,
-                client.peer,
-                cause,
-                error,
-            );
-        }
+        report(&client, served);
         drop(open);
     }
+}
+
+#[inline]
+fn report(client: &Client, served: Result<(), ConnectionFailure>) {
+    if let Err(ConnectionFailure { cause, error }) = served {
+        let error = error.as_ref().map(|error| error as _);
+        log::connection_failed(
+            &client.worker,
+            &client.socket.gateway,
+            client.peer,
+            cause,
+            error,
+        );
+    }
+}
+
+/// Who serves a server name.
+struct Selected {
+    /// The client as a member of the shared address sees it.
+    member: Option<Client>,
+    /// `None` if no listener takes the name.
+    action: Option<TlsAction>,
+}
+
+/// Passes a connection to the tenant of its server name. `None`, with a log message, if that tenant cannot have it.
+fn select_listener(client: &Client, name: &str) -> Option<Selected> {
+    let refuse = |client: &Client, refused: NoSeat| {
+        client
+            .worker
+            .limit_reached(&client.socket.gateway, client.peer, refused.cause);
+    };
+    let member = match client.worker.members.find(&client.socket, name) {
+        Some(member) => {
+            let (member, admitted) = client.transfer_to_member(member);
+            admitted.map_err(|refused| refuse(&member, refused)).ok()?;
+            Some(member)
+        }
+        None => None,
+    };
+    let client = member.as_ref().unwrap_or(client);
+    let action = match &client.socket.protocol {
+        SocketProtocol::Tls(port) => port.select(name),
+        _ => None,
+    };
+    if let Some(action) = &action {
+        let admitted = client.transfer_to_guest(name, action);
+        admitted.map_err(|refused| refuse(client, refused)).ok()?;
+    }
+    Some(Selected { member, action })
 }
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
@@ -119,37 +164,18 @@ async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), Connect
         bytes,
     } = reading.await.map_err(|_| ConnectionCause::TlsTimeout)??;
     let name = server_name.as_deref().unwrap_or_default();
-    let member = client
-        .worker
-        .members
-        .find(&client.socket, name)
-        .map(|member| client.transfer_to_member(member));
-    let client = match &member {
-        Some((member, Ok(()))) => member,
-        Some((member, Err(refused))) => {
-            client
-                .worker
-                .limit_reached(&member.socket.gateway, client.peer, refused.cause);
-            return Ok(());
-        }
-        None => client,
-    };
-    let socket = &client.socket;
-    let selected = match &socket.protocol {
-        SocketProtocol::Tls(port) => port.select(name),
-        _ => None,
-    };
-    if let Some(action) = &selected
-        && let Err(refused) = client.transfer_to_guest(name, action)
-    {
-        client
-            .worker
-            .limit_reached(&socket.gateway, client.peer, refused.cause);
+    let Some(Selected { member, action }) = select_listener(client, name) else {
         return Ok(());
-    }
-    match selected {
+    };
+    let client = member.as_ref().unwrap_or(client);
+    let socket = &client.socket;
+    match action {
         Some(TlsAction::Http(config, client_auth)) => {
             let _ = client.terminated_tls.set(client_auth);
+            let port = client.state.socket();
+            let has_http3 = port.gateway.alt_svc.has_port(port.listener_port)
+                && client.listener_permits_http3(name);
+            client.state.advertises_http3.set(has_http3);
             drop(bytes); // up to 64 KiB, and the connection can last for hours
             let stream = handshake(client, deadline, accepted, config, stream).await?;
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
@@ -277,8 +303,12 @@ fn serve_http(
             }
             HttpVersion::Http2 => {
                 let streams = Streams::new();
-                let connection =
-                    Connection::new(client, config, tls, Protocol::Http2(Rc::clone(&streams)));
+                let connection = Connection::new(
+                    client,
+                    config,
+                    tls,
+                    Protocol::Multiplexed(Rc::clone(&streams)),
+                );
                 let stream = ClientStream::new(stream, stall);
                 // Boxed, because HTTP/1.1 connections would otherwise be as large.
                 Box::pin(http2::serve(connection, streams, stream, bytes)).await;

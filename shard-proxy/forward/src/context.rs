@@ -13,7 +13,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api_snapshot::config::ClientValidation;
+use api_snapshot::config::{ClientValidation, Http3};
 use shard_proxy_table::Footprint;
 use shard_proxy_table::step::Identity;
 use tokio::sync::Notify;
@@ -25,6 +25,7 @@ use crate::gateway::Gateway;
 use crate::log_pause::LogPause;
 use crate::memory::Pressure;
 use crate::policy::{PolicyState, VerifiedCache};
+use crate::quic::Unproven;
 use crate::quota::Quota;
 use crate::scheduler::Scheduler;
 use crate::shares::{Shares, Tenant};
@@ -38,6 +39,7 @@ pub(crate) use self::members::{Member, Members};
 pub(crate) use self::open_connections::{
     ConnectionState, OpenConnection, OpenConnections, client_network,
 };
+pub(crate) use self::seat::NoSeat;
 
 /// Requests of a worker that can wait before a retry at the same time.
 const RETRY_WAITS_MAX: usize = 1024;
@@ -58,6 +60,7 @@ pub(crate) struct Worker {
     pub(crate) scheduler: Rc<Scheduler>,
     pub(crate) members: Arc<Members>,
     pub(crate) open_connections: OpenConnections,
+    pub(crate) unproven_handshakes: Unproven,
     pub(crate) spans: SpanQueue,
     /// Requests that wait before a retry.
     pub(crate) retry_waits: Arc<Quota>,
@@ -129,6 +132,7 @@ impl Worker {
             members,
             scheduler: Rc::default(),
             spans: SpanQueue::new(),
+            unproven_handshakes: Unproven::default(),
             open_connections: OpenConnections::default(),
             retry_waits: Quota::new(RETRY_WAITS_MAX),
             retry_bytes: Quota::new(RETRY_BYTES_MAX),
@@ -315,6 +319,14 @@ impl Client {
     /// [`Client::port_config`], with the limits for slow clients that the tenant's budget sets.
     pub(crate) fn config(&self) -> Arc<ForwardConfig> {
         self.config_for(&self.socket.gateway.tenant.load())
+    }
+
+    /// Whether the ClientPolicy of the listener for a server name permits HTTP/3.
+    pub(crate) fn listener_permits_http3(&self, server_name: &str) -> bool {
+        let table = self.socket.gateway.table.load();
+        let listener = table.listener_extensions(self.socket.listener_port, server_name);
+        let policy = listener.map(|listener| &listener.client_policy);
+        policy.is_none_or(|policy| Http3::is_permitted_by(policy.tls.as_ref(), &policy.alpn))
     }
 
     fn config_for(&self, tenant: &Tenant) -> Arc<ForwardConfig> {

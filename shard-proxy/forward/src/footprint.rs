@@ -24,7 +24,7 @@ pub(crate) fn of_request(
     footprint.add(connection);
     match &connection.protocol {
         Protocol::Http1(client) => footprint.add(&**client),
-        Protocol::Http2(streams) => footprint.add(&**streams),
+        Protocol::Multiplexed(streams) => footprint.add(&**streams),
     }
     socket.add_to_footprint(&mut footprint);
     footprint.add(&*connection.state);

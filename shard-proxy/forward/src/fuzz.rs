@@ -9,3 +9,8 @@ pub fn hello(bytes: &[u8]) {
 pub fn processor(bytes: &[u8]) {
     crate::processor::fuzz(bytes);
 }
+
+/// Reads the frames and the fields of an HTTP/3 stream.
+pub fn http3(bytes: &[u8]) {
+    crate::http3::fuzz(bytes);
+}

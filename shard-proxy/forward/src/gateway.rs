@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use api::{GatewayKey, ListenerKey, TenantId};
 use api_snapshot::config::ListenerProtocol;
@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use shard_proxy_table::SubTable;
 
 use crate::GatewayTable;
+use crate::alt_svc::AltSvc;
 use crate::guests::{Guest, Guests};
 use crate::shares::Tenant;
 use crate::tracer::Tracer;
@@ -45,6 +46,9 @@ pub(crate) struct Gateway {
     is_traced: AtomicBool,
     removed: AtomicBool,
     is_front: AtomicBool,
+    is_leaving: AtomicBool,
+    pub(crate) quic_connections: AtomicUsize,
+    pub(crate) alt_svc: AltSvc,
     /// [`Gateway::take_traffic`] so far.
     reported_traffic: AtomicU64,
     /// Listener ports whose public port is different, with that port.
@@ -68,6 +72,9 @@ impl Gateway {
             is_traced: AtomicBool::new(false),
             removed: AtomicBool::new(false),
             is_front: AtomicBool::new(false),
+            is_leaving: AtomicBool::new(false),
+            quic_connections: AtomicUsize::new(0),
+            alt_svc: AltSvc::default(),
             reported_traffic: AtomicU64::new(0),
             public_ports: ArcSwap::default(),
             key,
@@ -77,6 +84,15 @@ impl Gateway {
     /// Whether this shard no longer serves it, so that its connections must end.
     pub(crate) fn is_removed(&self) -> bool {
         self.removed.load(Ordering::Relaxed)
+    }
+
+    /// Whether it moves to other shards. The end of the move cuts its QUIC connections off, so it waits for them.
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.is_leaving.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_leaving(&self, is_leaving: bool) {
+        self.is_leaving.store(is_leaving, Ordering::Relaxed);
     }
 
     /// Whether other Gateways share its address.

@@ -21,4 +21,4 @@ pub(crate) use shard_proxy_http2::{
 pub(crate) use self::body::ReceivedBody;
 pub(crate) use self::driver::Driver;
 pub(crate) use self::link::{Link, Receiver, Sender};
-pub(crate) use self::sender::BodySender;
+pub(crate) use self::sender::{BodySender, SendHalf};

@@ -14,7 +14,7 @@
 //! - A request reads its Gateway's table once and uses it until it ends.
 //! - The path that is forwarded selects the rule that was matched, however a backend reads it.
 //! - A connection to an endpoint that carries a login serves only the client that has logged in.
-//! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1` and `http2` have our own codecs.
+//! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1`, `http2` and `http3` have our own codecs.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
 //!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, rate limits, `connectionsPerClient`, requests that wait for a
 //!   backend at zero, and the first use of a certificate.
@@ -29,6 +29,7 @@
 //! It deliberately does not know: the operator, the delta stream, files.
 
 mod acceptor;
+mod alt_svc;
 mod authorizer_changes;
 mod budget;
 mod buffers;
@@ -53,6 +54,7 @@ mod guests;
 mod http1;
 mod http1_connection;
 mod http2;
+mod http3;
 mod listening;
 mod log;
 mod log_pause;
@@ -64,6 +66,7 @@ mod plane;
 mod policy;
 mod policy_events;
 mod processor;
+mod quic;
 mod quota;
 mod receive;
 mod record;

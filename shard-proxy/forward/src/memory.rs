@@ -151,6 +151,10 @@ impl Pressure {
         self.level.borrow().idle_max
     }
 
+    pub(crate) fn is_high(&self) -> bool {
+        self.level.borrow().is_high
+    }
+
     /// Waits while the use of memory is high, but not longer than [`ACCEPT_PAUSE_MAX`].
     pub(crate) async fn relieved(&self) {
         if !self.level.borrow().is_high {

@@ -227,6 +227,13 @@ impl Source for PlaneMetrics {
                 count,
             );
         }
+        for (at, event) in crate::quic::QuicEvent::LABELS.into_iter().enumerate() {
+            sink.counter(
+                names::QUIC_EVENTS,
+                &[("event", event)],
+                sum(&|w| &w.quic_events[at]),
+            );
+        }
         let gateways: Vec<Arc<Gateway>> = self.gateways.lock().values().cloned().collect();
         gateways::collect(
             &gateways,

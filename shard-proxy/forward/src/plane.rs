@@ -62,6 +62,8 @@ pub struct DataPlane {
     pending: PendingGateways,
     /// Gateways that have moved to other shards, oldest first. Their connections hold them. Bound: the moves within the longest drain.
     moved_gateways: Mutex<VecDeque<(Instant, Weak<Gateway>)>>,
+    /// Gateways whose move has begun. Each report removes those whose move has ended.
+    leaving_gateways: Mutex<HashMap<GatewayKey, Weak<Gateway>>>,
     sockets: Mutex<Sockets>,
     workers: Vec<mpsc::Sender<Command>>,
     draining: AtomicBool,
@@ -142,6 +144,7 @@ impl DataPlane {
             gateways,
             pending: PendingGateways::default(),
             moved_gateways: Mutex::default(),
+            leaving_gateways: Mutex::default(),
             sockets: Mutex::default(),
             tenants: Mutex::default(),
             stages: Mutex::default(),
@@ -180,6 +183,16 @@ impl DataPlane {
 
     /// Sets or removes a fact that policies use, for all later requests. Other facts are ignored.
     pub fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        if let (FactKey::Placement(key), Some(Fact::Placement(placement))) = (key, &fact)
+            && let Some(gateway) = self.gateways.lock().get(key)
+        {
+            gateway.set_leaving(placement.leaving.contains(&self.config.shard));
+            if gateway.is_leaving() {
+                self.leaving_gateways
+                    .lock()
+                    .insert(key.clone(), Arc::downgrade(gateway));
+            }
+        }
         match key {
             FactKey::Stage(gateway) => self.set_stage(gateway, fact.as_ref()),
             _ => self.policies.set_fact(key, fact),
@@ -251,7 +264,7 @@ impl DataPlane {
     }
 
     /// Stops serving a Gateway that other shards serve: its sockets close, and open connections continue with the current
-    /// table. HTTP/1.1 connections end with their next response, HTTP/2 ones by GOAWAY. After 5 s, connections without a
+    /// table. HTTP/1.1 connections end with their next response, the others by GOAWAY. After 5 s, connections without a
     /// request are closed, and tunnels end at their next pause. After 10 more minutes, the rest ends as in
     /// [`DataPlane::remove`].
     pub async fn leave(&self, key: &GatewayKey) {

@@ -143,7 +143,7 @@ impl RequestRecord {
         let span = connection
             .gateway
             .tracer()
-            .and_then(|tracer| RequestSpan::start(tracer, &connection.worker, parts));
+            .and_then(|tracer| RequestSpan::start(tracer, connection, parts));
         let is_logged = connection.worker.logs_access();
         // On the heap, because it moves with the response.
         Reused::new(Self {
@@ -441,7 +441,7 @@ impl Drop for RequestRecord {
         if self.counts_as_in_flight {
             connection.queue.tenant.account.end_request();
         }
-        if let Protocol::Http2(streams) = &connection.protocol
+        if let Protocol::Multiplexed(streams) = &connection.protocol
             && self.cause == Some(Cause::DownstreamClosed)
         {
             streams.reset(took, connection.worker.config.h2_resets_max);

@@ -142,6 +142,12 @@ fn finish(
     if record.hooks.is_some() {
         run_hooks(&mut response, &mut record, head_only);
     }
+    if record.connection.state.advertises_http3.get() {
+        let port = record.connection.state.socket();
+        port.gateway
+            .alt_svc
+            .advertise(port.listener_port, response.headers_mut(), record.started);
+    }
     record.responding(response.status(), response.headers());
     if record.is_grpc {
         if let Some(cause) = record.cause {
@@ -433,9 +439,9 @@ fn prepare(
     }
 }
 
-/// gRPC requires HTTP/2. Clients of HTTP/1.1 need an HTTP status, whatever their body is.
+/// gRPC requires HTTP/2 or HTTP/3. Clients of HTTP/1.1 need an HTTP status, whatever their body is.
 fn is_grpc_call(connection: &Connection, parts: &Parts) -> bool {
-    connection.is_http2() && is_grpc(&parts.method, &parts.headers)
+    connection.is_multiplexed() && is_grpc(&parts.method, &parts.headers)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 mod checked;
 mod outbox;
 mod recording;
+mod stream;
 mod tee;
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -24,7 +25,6 @@ use crate::config::ForwardConfig;
 use crate::headers::sanitize_trailers;
 use crate::http1::{BodyError, Length, MessageBody};
 use crate::http1_connection::{ClientBody, Http1Connection};
-use crate::http2::ReceivedBody;
 use crate::reuse::{FreeList, Reusable, ReusedRc};
 use crate::scheduler::with_current;
 use crate::streams::Streams;
@@ -34,6 +34,7 @@ use crate::timer::Timer;
 pub(crate) use self::checked::{Buffer, CheckedBody};
 pub(crate) use self::outbox::Outbox;
 pub(crate) use self::recording::Recording;
+pub(crate) use self::stream::StreamBody;
 pub(crate) use self::tee::{CopyProgress, TeeBody};
 
 type PolledFrame = Poll<Option<Result<Frame<Bytes>, BodyError>>>;
@@ -241,7 +242,7 @@ pub(crate) enum RequestBody {
     /// That of a streaming call of the shard itself.
     Streamed(Outbox),
     Http1(ClientBody, Length, ReusedRc<Progress>),
-    Http2(ReceivedBody, Length, ReusedRc<Progress>),
+    Stream(StreamBody, Length, ReusedRc<Progress>),
     /// It may be sent again.
     Replay(ReplayBody),
     /// Mirrors get copies of it.
@@ -271,19 +272,19 @@ impl RequestBody {
         match self {
             Self::Empty | Self::Full(_) | Self::Streamed(_) => false,
             Self::Http1(body, ..) => !body.has_arrived(),
-            Self::Http2(body, ..) => !body.has_arrived(),
+            Self::Stream(body, ..) => !body.has_arrived(),
             Self::Replay(body) => body.can_stall(),
             _ => true,
         }
     }
 
-    pub(crate) fn http2(
-        body: ReceivedBody,
+    pub(crate) fn of_stream(
+        body: StreamBody,
         length: Length,
         headers: &Headers,
         config: &ForwardConfig,
     ) -> Self {
-        Self::Http2(body, length, Progress::new(headers, config))
+        Self::Stream(body, length, Progress::new(headers, config))
     }
 
     /// A copy, with the length of the original.
@@ -298,7 +299,7 @@ impl RequestBody {
             Self::Empty => Length::Known(0),
             Self::Full(bytes) => Length::Known(bytes.len() as u64),
             Self::Streamed(_) => Length::Chunked,
-            Self::Http1(_, length, _) | Self::Http2(_, length, _) | Self::Mirror(_, length, _) => {
+            Self::Http1(_, length, _) | Self::Stream(_, length, _) | Self::Mirror(_, length, _) => {
                 *length
             }
             Self::Replay(body) => body.length(),
@@ -311,7 +312,7 @@ impl RequestBody {
         match self {
             Self::Empty | Self::Full(_) | Self::Streamed(_) => None,
             Self::Http1(_, _, progress)
-            | Self::Http2(_, _, progress)
+            | Self::Stream(_, _, progress)
             | Self::Mirror(_, _, progress) => Some(progress.clone()),
             Self::Replay(body) => body.progress(),
             Self::Tee(body) => body.progress(),
@@ -338,11 +339,10 @@ impl Body for RequestBody {
                 );
             }
             Self::Http1(body, _, progress) => (progress.counted(body.poll_frame(cx)), progress),
-            Self::Http2(body, _, progress) => {
-                if progress
-                    .streams
-                    .get()
-                    .is_some_and(|streams| streams.are_mixed.get())
+            Self::Stream(body, _, progress) => {
+                let streams = progress.streams.get();
+                if matches!(body, StreamBody::Http3(_))
+                    || streams.is_some_and(|streams| streams.are_mixed.get())
                 {
                     ready!(progress.throttle.borrow_mut().poll_ready(cx));
                 }
@@ -364,7 +364,7 @@ impl Body for RequestBody {
             Self::Full(bytes) => bytes.is_empty(),
             Self::Streamed(_) => false,
             Self::Http1(body, ..) => body.is_end_stream(),
-            Self::Http2(body, ..) => body.is_end_stream(),
+            Self::Stream(body, ..) => body.is_end_stream(),
             Self::Mirror(body, ..) => body.is_end_stream(),
             Self::Replay(body) => body.is_end_stream(),
             Self::Tee(body) => body.is_end_stream(),

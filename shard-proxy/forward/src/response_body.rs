@@ -253,7 +253,7 @@ impl Body for ResponseBody {
             if let Some(record) = this
                 .record
                 .as_mut()
-                .filter(|record| record.connection.has_mixed_streams())
+                .filter(|record| record.connection.throttles_bodies())
             {
                 ready!(record.throttle.poll_ready(cx));
             }

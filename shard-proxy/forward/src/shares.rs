@@ -36,6 +36,8 @@ pub(crate) const MIXED_TENANT: &str = "(several tenants)";
 pub(crate) struct Shares {
     max: usize,
     open: AtomicUsize,
+    /// QUIC connections that began on a stopped port.
+    pub(crate) late_quic: AtomicUsize,
     /// The last result of [`Shares::level`]; 0 for none.
     level: AtomicUsize,
     tenants: Mutex<Tenants>,
@@ -175,7 +177,7 @@ impl Shares {
     }
 
     fn exceeded_level(&self) -> Option<usize> {
-        if self.free() > self.max / 2 {
+        if !self.is_half_full() {
             return None;
         }
         let mut open: Vec<usize> = self.tenants().iter().map(|tenant| tenant.open()).collect();
@@ -191,6 +193,15 @@ impl Shares {
         self.free() < self.max.div_ceil(NEARLY_FULL)
     }
 
+    pub(crate) fn is_half_full(&self) -> bool {
+        self.free() <= self.max / 2
+    }
+
+    /// In a drain: whether a connection from before it is still open.
+    pub(crate) fn has_earlier_connections(&self) -> bool {
+        self.open.load(Ordering::Relaxed) > self.late_quic.load(Ordering::Relaxed)
+    }
+
     fn free(&self) -> usize {
         self.max.saturating_sub(self.open.load(Ordering::Relaxed))
     }
@@ -202,6 +213,7 @@ impl Default for Shares {
         Self {
             max: 1 << 30,
             open: AtomicUsize::new(0),
+            late_quic: AtomicUsize::new(0),
             level: AtomicUsize::new(0),
             tenants: Mutex::default(),
         }

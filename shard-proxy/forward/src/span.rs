@@ -15,7 +15,7 @@ use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{self, Headers};
 
 use crate::cause::Cause;
-use crate::context::{Connection, Worker};
+use crate::context::Connection;
 use crate::log::{Line, micros, route_name};
 use crate::sli::Fault;
 use crate::stats::KnownMethod;
@@ -55,9 +55,10 @@ impl RequestSpan {
     /// Starts a span and makes it the parent for the backend. `None` if the request is not sampled.
     pub(crate) fn start(
         tracer: Arc<Tracer>,
-        worker: &Worker,
+        connection: &Connection,
         parts: &mut Parts,
     ) -> Option<Box<Self>> {
+        let (worker, version) = (&connection.worker, connection.version(parts));
         let headers = &mut parts.headers;
         let parent = parent(headers);
         let is_sampled = tracer
@@ -98,7 +99,8 @@ impl RequestSpan {
         let trace_state = Some(states.join(","))
             .filter(|state| state.len() <= VALUE_BYTES_MAX)
             .unwrap_or_default();
-        let version = match parts.version {
+        let version = match version {
+            Version::HTTP_3 => "3",
             Version::HTTP_2 => "2",
             Version::HTTP_10 => "1.0",
             _ => "1.1",

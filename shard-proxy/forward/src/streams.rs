@@ -1,4 +1,4 @@
-//! Open streams of one client's HTTP/2 connection. Ends streams whose client does not read, and reports when the connection
+//! Open streams of one client's HTTP/2 or HTTP/3 connection. Ends streams whose client does not read, and reports when the connection
 //! is idle for too long or resets too many streams.
 //!
 //! A body is not polled while the client's window is closed, so no timer in the body runs then. The task of the
@@ -62,6 +62,7 @@ pub(crate) struct Streams {
     is_retired: Cell<bool>,
     /// Whether they belong to several tenants.
     pub(crate) are_mixed: Cell<bool>,
+    pub(crate) are_of_quic: bool,
     /// Number of requests so far.
     begun: Cell<u64>,
     resets: Cell<Resets>,
@@ -109,6 +110,14 @@ pub(crate) struct OpenStream {
 
 impl Streams {
     pub(crate) fn new() -> Rc<Self> {
+        Self::over(false)
+    }
+
+    pub(crate) fn of_quic() -> Rc<Self> {
+        Self::over(true)
+    }
+
+    fn over(are_of_quic: bool) -> Rc<Self> {
         let now = Instant::now();
         Rc::new(Self {
             open: RefCell::default(),
@@ -117,6 +126,7 @@ impl Streams {
             wrote: Cell::new(now),
             goaway: Cell::new(false),
             are_mixed: Cell::new(false),
+            are_of_quic,
             is_retired: Cell::new(false),
             begun: Cell::new(0),
             resets: Cell::new(Resets {
@@ -314,6 +324,12 @@ impl Stream {
     pub(crate) fn end_waits(&self) {
         self.waits
             .update(|waits| waits.or(Some((Instant::now(), self.given.get()))));
+    }
+
+    /// Begins the time for a stall again.
+    pub(crate) fn restart_wait(&self) {
+        self.waits
+            .update(|waits| waits.map(|(_, bytes)| (Instant::now(), bytes)));
     }
 
     /// The body waits for other streams, so that its own timers do not run.

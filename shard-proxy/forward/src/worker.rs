@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use crate::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::datagrams::UdpListening;
 use crate::listening::{Listening, end_connections};
 use crate::memory::Release;
+use crate::quic::{QuicPort, SocketGroup};
 use crate::timer;
 use crate::upstream::HealthChecks;
 
@@ -24,6 +26,8 @@ pub(crate) enum BoundSocket {
     /// It listens.
     Tcp(std::net::TcpListener),
     Udp(std::net::UdpSocket),
+    /// Those of all workers.
+    Quic(Arc<SocketGroup>),
 }
 
 /// A command for a worker. The channel is bounded; the control side waits for room.
@@ -87,6 +91,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
         checks.start();
     }
     let mut all = AllSockets::default();
+    let mut quic_ports = QuicPorts::new();
     let mut sweep = tokio::time::interval(Duration::from_secs(1));
     sweep.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut release = Release::new(worker.config.memory);
@@ -98,9 +103,9 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                 Some(Command::Open { .. }) if worker.phase.get() != Phase::Serving => {}
                 Some(Command::Open { id, socket, spec }) => {
                     let address = spec.address;
-                    match Served::start(&worker, socket, spec) {
+                    match Served::start(&worker, socket, spec, &mut quic_ports) {
                         Ok(served) => {
-                            all.add(served.socket());
+                            all.add(&served.socket());
                             sockets.insert(id, served);
                         }
                         Err(error) => tracing::error!(%address, %error, "socket cannot be polled"),
@@ -150,6 +155,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                 if let Some(idle_max) = worker.pressure.idle_max() {
                     worker.open_connections.close_idle(&worker, idle_max);
                 }
+                quic_ports.retain(|_, port| port.upgrade().inspect(|port| port.sweep()).is_some());
                 timer::fire();
                 release.check();
             }
@@ -157,36 +163,57 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
     }
 }
 
+/// The open ports for HTTP/3, also the stopped ones.
+type QuicPorts = HashMap<SocketAddr, Weak<QuicPort>>;
+
 /// An open socket.
 enum Served {
     Tcp(Listening),
     Udp(UdpListening),
+    Quic(Rc<QuicPort>),
 }
 
 impl Served {
-    fn start(worker: &Rc<Worker>, socket: BoundSocket, spec: SocketSpec) -> io::Result<Self> {
+    fn start(
+        worker: &Rc<Worker>,
+        socket: BoundSocket,
+        spec: SocketSpec,
+        quic_ports: &mut QuicPorts,
+    ) -> io::Result<Self> {
+        let draining = quic_ports.get(&spec.address).and_then(Weak::upgrade);
         Ok(match socket {
             BoundSocket::Tcp(listener) => {
                 Self::Tcp(Listening::start(worker, Acceptor::new(listener)?, spec))
             }
             BoundSocket::Udp(socket) => {
+                draining.inspect(|port| port.displace());
                 let socket = UdpSocket::from_std(socket)?;
                 Self::Udp(UdpListening::start(worker, socket, spec))
             }
+            BoundSocket::Quic(group) => match draining {
+                Some(port) if port.resume(&group, &spec) => Self::Quic(port),
+                _ => {
+                    let address = spec.address;
+                    let port = QuicPort::start(worker, group, spec)?;
+                    quic_ports.insert(address, Rc::downgrade(&port));
+                    Self::Quic(port)
+                }
+            },
         })
     }
 
-    fn socket(&self) -> &Rc<Socket> {
+    fn socket(&self) -> Rc<Socket> {
         match self {
-            Self::Tcp(listening) => listening.socket(),
-            Self::Udp(datagrams) => datagrams.socket(),
+            Self::Tcp(listening) => Rc::clone(listening.socket()),
+            Self::Udp(datagrams) => Rc::clone(datagrams.socket()),
+            Self::Quic(port) => port.socket(),
         }
     }
 
     /// Replies can only be sent while the socket is open.
     fn closes_in(&self, phase: Phase) -> bool {
         match self {
-            Self::Tcp(_) => true,
+            Self::Tcp(_) | Self::Quic(_) => true,
             Self::Udp(_) => phase >= Phase::Closing,
         }
     }
@@ -195,6 +222,7 @@ impl Served {
         match self {
             Self::Tcp(listening) => listening.stop(worker).await,
             Self::Udp(datagrams) => datagrams.stop(),
+            Self::Quic(port) => port.stop(),
         }
     }
 }

@@ -21,6 +21,7 @@ mod grpc;
 mod headers;
 mod http1;
 mod http2;
+mod http3;
 mod keep_alive;
 mod large;
 mod limits;

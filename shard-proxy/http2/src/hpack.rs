@@ -2,7 +2,7 @@
 //!
 //! The table of a peer holds fields that are already validated, so a field that a client repeats costs only its copy into the head.
 
-mod decoder;
+pub(crate) mod decoder;
 pub(crate) mod encoder;
 mod entry;
 mod field;
@@ -10,4 +10,4 @@ mod huffman;
 mod static_table;
 
 pub(crate) use self::decoder::{Decoder, Invalid, TABLE_BYTES_MAX};
-pub(crate) use self::field::{Field, Pseudo, is_of_http1_connection, target};
+pub(crate) use self::field::{Field, Kind, Pseudo, is_of_http1_connection, target};

@@ -18,6 +18,12 @@ impl HeldBytes {
     pub fn get(&self) -> u64 {
         self.0.get().map_or(0, |bytes| bytes.get() as u64)
     }
+
+    /// Replaces a part that waits elsewhere than in an inbox.
+    pub fn replace(&self, old: usize, new: usize) {
+        let bytes = self.0.get_or_init(Rc::default);
+        bytes.update(|all| all + new - old);
+    }
 }
 
 /// It copies the data, because a part of the receive buffer would keep all of that buffer.

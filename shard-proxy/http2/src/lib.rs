@@ -1,4 +1,4 @@
-//! The state of an HTTP/2 connection (RFC 9113) with HPACK (RFC 7541), for clients and for endpoints. [pure]
+//! The state of an HTTP/2 connection (RFC 9113) with HPACK (RFC 7541), for clients and for endpoints. [`qpack`] is its counterpart in HTTP/3. [pure]
 //!
 //! ```text
 //!   bytes of the peer --> Session::receive --> requests, heads, pieces of bodies
@@ -23,6 +23,7 @@ mod inbox;
 mod message;
 #[cfg(test)]
 mod oracle;
+pub mod qpack;
 mod session;
 
 pub use self::error::{Error, Reason};

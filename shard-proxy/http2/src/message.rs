@@ -149,7 +149,7 @@ impl Fields {
 }
 
 /// What HPACK adds to the size of each field (RFC 7541 section 4.1).
-const FIELD_OVERHEAD_BYTES: usize = 32;
+pub(crate) const FIELD_OVERHEAD_BYTES: usize = 32;
 
 /// Kestrel accepts 100 fields, and the shard adds up to five.
 const USUAL_FIELDS_MAX: usize = 95;

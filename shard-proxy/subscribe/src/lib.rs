@@ -106,6 +106,8 @@ pub struct PrepareFailure {
     pub listener: Option<ListenerKey>,
     /// Whether a socket could not be bound.
     pub port_unavailable: bool,
+    /// Whether that socket is the listener's UDP socket for HTTP/3.
+    pub is_for_http3: bool,
     /// Error message for users.
     pub message: String,
 }

@@ -9,7 +9,7 @@ use crate::head::request::Parts;
 use api::path::{merge_slashes, normalise_request};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, ClientField, ClientIp, ClientLimits, ClientSetting, ClientTimeouts,
-    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, NginxHeaders, PathHandling,
+    EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase, Http3, NginxHeaders, PathHandling,
     ProxyProtocol, TlsParameters,
 };
 
@@ -36,6 +36,7 @@ pub struct ClientPolicy {
     pub alpn: Vec<String>,
     pub early_hints: EarlyHints,
     pub nginx: Option<NginxHeaders>,
+    pub http3: Option<Http3>,
 }
 
 impl ClientPolicy {
@@ -55,6 +56,7 @@ impl ClientPolicy {
                 ClientField::Alpn(value) => policy.alpn = value,
                 ClientField::EarlyHints(value) => policy.early_hints = value,
                 ClientField::IngressNginx(value) => policy.nginx = Some(value),
+                ClientField::Http3(value) => policy.http3 = Some(value),
             }
         }
         policy

@@ -333,6 +333,14 @@ impl<B> SubTable<B> {
         Some(&self.0.listener_extensions.get(&listener.key)?.client_policy)
     }
 
+    /// The settings for HTTP/3 of a TCP port. A kept listener can lag behind the others, so the port can have a UDP listener or the PROXY protocol; these win.
+    pub fn http3(&self, port: u16) -> Option<api_snapshot::config::Http3> {
+        let policy = self.port_policy(port)?;
+        policy
+            .http3
+            .filter(|_| policy.proxy_protocol.is_none() && !self.0.udp_ports.contains_key(&port))
+    }
+
     /// The policies for a request of a listener, with the rule that it matches.
     #[inline]
     pub fn policies<'t>(

@@ -56,6 +56,29 @@ pub enum ClientField {
     /// `ingressNginx`.
     #[n(11)]
     IngressNginx(#[n(0)] NginxHeaders),
+    /// `http3`.
+    #[n(12)]
+    Http3(#[n(0)] Http3),
+}
+
+/// The port also serves HTTP/3, over UDP.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
+pub struct Http3 {
+    /// The port in `Alt-Svc`; `None` for the public port of the Gateway.
+    #[n(0)]
+    pub advertised_port: Option<u16>,
+    /// Time after the activation until responses get `Alt-Svc`, seconds. In this time, the other shards and the load balancer open the port.
+    #[n(1)]
+    pub delay_secs: u16,
+}
+
+impl Http3 {
+    /// Whether `tls` and `alpn` of a listener permit HTTP/3. QUIC needs TLS 1.3 (RFC 9001 section 4.2).
+    pub fn is_permitted_by(tls: Option<&TlsParameters>, alpn: &[String]) -> bool {
+        let lists = |names: &[&str]| alpn.iter().any(|name| names.contains(&name.as_str()));
+        tls.is_none_or(|tls| tls.allows_tls13)
+            && (lists(&["h3"]) || !lists(&["h2", "http/1.1", "http/1.0"]))
+    }
 }
 
 /// Backends get the request headers of ingress-nginx.
@@ -111,12 +134,13 @@ pub struct AddedHeaders {
 
 impl ClientField {
     /// Fields that apply before the listener of a connection is known. They are equal for all listeners of a port.
-    pub const OF_PORT: [&str; 5] = [
+    pub const OF_PORT: [&str; 6] = [
         "proxyProtocol",
         "timeouts",
         "limits",
         "headerCase",
         "earlyHints",
+        "http3",
     ];
     /// The other fields.
     pub const OF_LISTENER: [&str; 7] = [
@@ -144,6 +168,7 @@ impl ClientField {
             Self::Alpn(_) => "alpn",
             Self::EarlyHints(_) => "earlyHints",
             Self::IngressNginx(_) => "ingressNginx",
+            Self::Http3(_) => "http3",
         }
     }
 }

@@ -45,7 +45,12 @@ impl GatewayEntry {
     pub fn facts(&self, gateway: &GatewayKey) -> Vec<FactKey> {
         let mut facts = self.shared_facts();
         if let Self::Listener(listener) = self {
-            facts.push(FactKey::Binding(gateway.clone(), listener.port_key()));
+            let ports = listener.bound_ports();
+            facts.extend(ports.map(|port| FactKey::Binding(gateway.clone(), port)));
+            if listener.http3_port().is_some() {
+                // A shard must end these connections while it still gets their packets.
+                facts.push(FactKey::Placement(gateway.clone()));
+            }
         }
         if self.needs_gateway_secret() {
             // The shards of a Gateway find each other with the last two.

@@ -32,13 +32,13 @@ const REMAINDERS: &[Remainder] = &[
     ("http1", Ignored, "shards always accept HTTP/1.0 and trailers"),
     ("tls.session", Ignored, "shards resume sessions with tickets"),
     ("healthCheck", Omitted, "add a rule with a directResponse of a RouteFilter"),
-    ("http3", Omitted, "shards do not speak HTTP/3, so clients use HTTP/2"),
     ("", Omitted, "it is not translated"),
 ];
 
 pub(crate) fn convert(spec: &mut Spec) -> &'static [Remainder] {
+    let has_http3 = http3(spec);
     client_address(spec);
-    tls(spec);
+    tls(spec, has_http3);
     paths(spec);
     request_headers(spec);
     response_headers(spec);
@@ -87,6 +87,26 @@ pub(crate) fn convert(spec: &mut Spec) -> &'static [Remainder] {
     REMAINDERS
 }
 
+/// Returns whether the policy turns HTTP/3 on.
+fn http3(spec: &mut Spec) -> bool {
+    if !spec.has("http3") {
+        return false;
+    }
+    let value = json!({"advertisedPort": spec.take("http3.advertisedPort")});
+    if *spec.peek("http3") == json!({}) {
+        spec.take("http3");
+    }
+    if spec.has("proxyProtocol") || spec.peek("enableProxyProtocol") == true {
+        let message = "a port with the PROXY protocol has no HTTP/3, so clients use HTTP/2";
+        spec.remark("http3", Omitted, message);
+        return false;
+    }
+    let message = "in a cluster, spec.http3 of the ShardPool must be Allowed";
+    spec.remark("http3", Changed, message);
+    spec.put_also_if_empty("http3", Kind::ClientPolicy, "http3", value);
+    true
+}
+
 fn client_address(spec: &mut Spec) {
     let hops = spec.take("clientIPDetection.xForwardedFor.numTrustedHops");
     let ranges = spec.take("clientIPDetection.xForwardedFor.trustedCIDRs");
@@ -116,7 +136,7 @@ fn client_address(spec: &mut Spec) {
     }
 }
 
-fn tls(spec: &mut Spec) {
+fn tls(spec: &mut Spec, has_http3: bool) {
     let [least, most] = ["minVersion", "maxVersion"].map(|name| {
         spec.text(&format!("tls.{name}"))
             .filter(|version| version != "Auto")
@@ -132,7 +152,14 @@ fn tls(spec: &mut Spec) {
         "groups": supported_names(spec, "tls.ecdhCurves", group),
     });
     spec.put("tls", Kind::ClientPolicy, "tls", value);
-    let protocols = spec.take("tls.alpnProtocols");
+    let mut protocols = spec.take("tls.alpnProtocols");
+    // Envoy Gateway applies this list only to TCP.
+    if let Some(names) = protocols.as_array_mut()
+        && has_http3
+        && !names.is_empty()
+    {
+        names.push("h3".into());
+    }
     spec.put("tls", Kind::ClientPolicy, "alpn", protocols);
 }
 

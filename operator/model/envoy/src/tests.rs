@@ -129,8 +129,56 @@ fn a_lost_restriction_closes_its_targets() {
         let refusal = spec(&conversion, "SecurityPolicy", "p0-refused");
         assert!(refusal["strategy"] == "Additive" && refusal["clientIPs"]["deny"][0] == "0.0.0.0/0" && refusal["targetRefs"][0]["name"] == "web", "{fields}");
     }
-    let harmless = convert(&[("ClientTrafficPolicy", GATEWAY, "http3: {}, tcpKeepalive: {}")]);
-    assert_eq!((lost(&harmless), spec(&harmless, "SecurityPolicy", "p0-refused")), (vec!["http3"], Value::Null));
+    let harmless = convert(&[("ClientTrafficPolicy", GATEWAY, "healthCheck: {path: /up}, tcpKeepalive: {}")]);
+    assert_eq!((lost(&harmless), spec(&harmless, "SecurityPolicy", "p0-refused")), (vec!["healthCheck.path"], Value::Null));
+}
+
+#[test]
+fn http3_follows_alpn_and_the_proxy_protocol() {
+    let policy = |fields| {
+        spec(
+            &convert(&[("ClientTrafficPolicy", GATEWAY, fields)]),
+            "ClientPolicy",
+            "p0",
+        )
+    };
+    assert_eq!(
+        policy("http3: {}, tls: {alpnProtocols: [h2]}")["alpn"],
+        json!(["h2", "h3"])
+    );
+    assert_eq!(policy("tls: {alpnProtocols: [h2]}")["alpn"], json!(["h2"]));
+    let conversion = convert(&[(
+        "ClientTrafficPolicy",
+        GATEWAY,
+        "http3: {}, proxyProtocol: {}",
+    )]);
+    assert_eq!(
+        (
+            lost(&conversion),
+            &spec(&conversion, "ClientPolicy", "p0")["http3"]
+        ),
+        (vec!["http3"], &Value::Null)
+    );
+}
+
+#[test]
+fn http3_is_converted() {
+    for (fields, expected) in [
+        ("http3: {}", json!({})),
+        (
+            "http3: {advertisedPort: 443}",
+            json!({"advertisedPort": 443}),
+        ),
+    ] {
+        let conversion = convert(&[("ClientTrafficPolicy", GATEWAY, fields)]);
+        assert_eq!(
+            (
+                lost(&conversion),
+                &spec(&conversion, "ClientPolicy", "p0")["http3"]
+            ),
+            (vec![], &expected)
+        );
+    }
 }
 
 #[test]

@@ -8,9 +8,10 @@ use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
 /// Conditions that report a mistake if they are True.
-const MUST_NOT_BE_TRUE: [&str; 3] = [
+const MUST_NOT_BE_TRUE: [&str; 4] = [
     types::PARTIALLY_INVALID,
     types::SETTINGS_OMITTED,
+    types::HTTP3_OMITTED,
     types::DEGRADED,
 ];
 

@@ -3,22 +3,42 @@
 //! The fields of a port come from the policies of its first listener, and of the other listeners of the same object. So a ListenerSet cannot
 //! change a port that it shares with its Gateway.
 
+mod http3;
+
 use std::collections::BTreeMap;
 
 use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey};
 use api_snapshot::config::{
-    ClientField, ClientSetting, ListenerProtocol, ListenerSpec, Precedence, TargetLevel,
+    ClientField, ClientSetting, ListenerProtocol, ListenerSpec, PortProtocol, Precedence,
+    TargetLevel,
 };
 use operator_index::Index;
-use operator_objects::spec::{ClientPolicy, Gateway, Object};
+use operator_objects::spec::{AllowedNamespaces, ClientPolicy, Gateway, Object};
 
+use self::http3::Http3Ports;
 use crate::Settings;
 use crate::policy_attachment::{Candidate, Effect, above, attachments, winner};
+use crate::problem::Problem;
 use crate::siblings::{PortSettings, Siblings};
 use crate::status::listener_set_object;
 
 /// By policy and position in its `targetRefs`. Only for targets that are Gateways, ListenerSets or listeners.
 pub(crate) type Effects = BTreeMap<(ObjectKey, usize), Effect>;
+
+/// What the ClientPolicies achieve on the listeners of one object.
+pub(crate) struct Applied {
+    pub(crate) effects: Effects,
+    /// The listeners for which a policy turns HTTP/3 on. The error says why one does not serve it.
+    pub(crate) http3: BTreeMap<ListenerKey, Result<(), Problem>>,
+}
+
+/// The part of a Gateway in a shared address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AddressRole {
+    Alone,
+    Front,
+    Member,
+}
 
 /// One target of one policy.
 #[derive(Clone, Copy)]
@@ -35,10 +55,11 @@ pub(crate) fn apply(
     view: &Index,
     settings: &Settings,
     gateway: &Gateway,
-    is_member: bool,
+    role: AddressRole,
     listeners: &mut [(ListenerKey, ListenerSpec)],
     siblings: &mut Siblings<'_>,
-) -> Effects {
+) -> Applied {
+    let is_member = role == AddressRole::Member;
     let attached: Vec<_> = listeners
         .iter()
         .map(|(key, _)| claims(view, settings, gateway, key))
@@ -47,11 +68,16 @@ pub(crate) fn apply(
     for ((_, listener), own) in listeners.iter().zip(&attached).filter(|_| !is_member) {
         ports.entry(listener.port_key()).or_default().extend(own);
     }
-    let ports = BTreeMap::from_iter(
-        ports
-            .into_iter()
-            .map(|(port, own)| (port, siblings.port_settings(port, || port_settings(&own)))),
-    );
+    let has_guests =
+        role == AddressRole::Front || gateway.allowed_listeners != AllowedNamespaces::None;
+    let mut http3 = Http3Ports::new(view, settings, has_guests);
+    let ports = BTreeMap::from_iter(ports.into_iter().map(|(port, own)| {
+        let mut own = port_settings(&own);
+        http3.decide(port, &mut own, listeners, siblings);
+        let of_port = siblings.port_settings(port, || own);
+        http3::reserve(port, &of_port, siblings);
+        (port, of_port)
+    }));
     let mut effects: BTreeMap<_, Effect> = BTreeMap::new();
     for ((_, listener), own) in listeners.iter_mut().zip(&attached) {
         let (port, protocol) = (listener.port_key(), listener.protocol);
@@ -73,15 +99,31 @@ pub(crate) fn apply(
                 .iter()
                 .filter(|claim| claim.level >= TargetLevel::Gateway && claim.mentions(name))
             {
-                let effect = effects.entry((claim.key, claim.target)).or_default();
-                effect.record(name, claim.key, winner.map(|(policy, _)| policy));
+                if name != "http3" || http3.is_for_https(listener) {
+                    let effect = effects.entry((claim.key, claim.target)).or_default();
+                    effect.record(name, claim.key, winner.map(|(policy, _)| policy));
+                }
             }
         }
     }
-    effects
+    let mut outcomes = BTreeMap::new();
+    for ((key, listener), own) in listeners.iter().zip(&attached) {
+        let outcome = http3.outcome(listener).filter(|_| !listener.is_closed);
+        if let Some(Err(problem)) = &outcome {
+            for claim in own.iter().filter(|claim| claim.mentions("http3")) {
+                let effect = effects.entry((claim.key, claim.target));
+                effect.and_modify(|effect| effect.refuse("http3", &problem.text));
+            }
+        }
+        outcomes.extend(outcome.map(|outcome| (key.clone(), outcome)));
+    }
+    let effects = effects
         .into_iter()
-        .map(|((key, target), effect)| ((key.clone(), target), effect))
-        .collect()
+        .map(|((key, target), effect)| ((key.clone(), target), effect));
+    Applied {
+        effects: effects.collect(),
+        http3: outcomes,
+    }
 }
 
 fn port_settings(claims: &[ClientClaim<'_>]) -> PortSettings {
@@ -163,6 +205,8 @@ fn claims_on<'a>(
 fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
     match name {
         "tls" | "alpn" => protocol.terminates_tls(),
+        // Also TLS listeners, because a shard reads the fields of a port from any of its listeners.
+        "http3" => protocol.port_protocol() == PortProtocol::Tls,
         "clientCertificate" => protocol == ListenerProtocol::Https,
         "clientIP" | "paths" | "headerCase" | "headers" | "earlyHints" => {
             matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)

@@ -244,6 +244,9 @@ pub struct ListenerStatus {
     /// Its port. Not a field of the API.
     #[serde(skip)]
     pub port: PortKey,
+    /// Whether it also serves HTTP/3, if its UDP port can be bound. Not a field of the API.
+    #[serde(skip)]
+    pub has_http3: bool,
 }
 
 /// Status of a route.

@@ -292,21 +292,20 @@ impl Moves {
         steps
     }
 
-    /// Keeps Gateways on leaving shards that still need them, for at most a minute. Call it each second.
+    /// Keeps Gateways on leaving shards that still need them. `seconds_max` is the longest delay of the move that a shard needs now. Call it each second.
     pub fn postpone_leaving(
         &mut self,
         allocator: &Allocator,
         now: Duration,
-        is_needed: impl Fn(&GatewayKey, ShardId) -> bool,
+        seconds_max: impl Fn(&GatewayKey, ShardId) -> u32,
     ) {
         for (gateway, current) in &mut self.in_progress {
             if let Phase::Leaving { until: Some(until) } = &mut current.phase
-                && current.postponed_seconds < 60
                 && let Some(placement) = allocator.placement(gateway)
                 && placement
                     .leaving
                     .iter()
-                    .any(|shard| is_needed(gateway, *shard))
+                    .any(|shard| current.postponed_seconds < seconds_max(gateway, *shard))
             {
                 current.postponed_seconds += 1;
                 *until = (*until).max(now + Duration::from_secs(2));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::{GatewayKey, ListenerKey, PortKey, RouteKey};
+use api_snapshot::config::ClientField;
 use api_snapshot::config::ListenerSpec;
 use api_snapshot::tenancy::Sharing;
 use api_snapshot::{
@@ -29,6 +30,23 @@ pub(crate) fn servable_entries(
         });
     }
     entries
+}
+
+/// Turns HTTP/3 off where its UDP port is excluded. The listeners keep serving over TCP, and no shard advertises the port.
+pub(crate) fn remove_excluded_http3(
+    entries: &mut BTreeMap<GatewayEntryKey, GatewayEntry>,
+    excluded: &BTreeSet<PortKey>,
+) {
+    for entry in entries.values_mut() {
+        if let GatewayEntry::Listener(listener) = entry
+            && listener
+                .http3_port()
+                .is_some_and(|port| excluded.contains(&port))
+        {
+            let settings = &mut listener.client_settings;
+            settings.retain(|setting| !matches!(setting.field, ClientField::Http3(_)));
+        }
+    }
 }
 
 /// A delta with those `ops` that change the newest committed entries. `None` when none does.
@@ -119,7 +137,7 @@ pub(crate) fn placement_request(
     gateway: &GatewayKey,
     kept: &[(ListenerKey, ListenerSpec)],
 ) -> Request {
-    let kept = kept.iter().map(|(_, listener)| listener.port_key());
+    let kept = kept.iter().flat_map(|(_, listener)| listener.bound_ports());
     let ports = translation.ports(gateway).into_iter().chain(kept);
     let addresses = index.gateway(gateway).into_iter();
     let addresses: Vec<IpAddr> = addresses

@@ -18,6 +18,10 @@ use crate::tenancy::Demands;
 /// How long the status of a Tenant reports that a budget has limited it.
 const LIMITED_FOR: Duration = Duration::from_secs(60);
 
+/// The longest delays of a move: for QUIC connections, which get as long as those over TCP, and for requests that wait for a backend at zero.
+const QUIC_DRAIN_SECS_MAX: u32 = 600;
+const WAKE_SECS_MAX: u32 = 60;
+
 impl Planner {
     /// Sets the settings of the pool. They take effect with the next [`Planner::plan_pool`].
     pub fn set_sizing(&mut self, sizing: Sizing) {
@@ -66,21 +70,25 @@ impl Planner {
                 .map(|(gateway, _)| gateway.clone())
                 .collect(),
         );
-        // Without the Gateway, a shard would not get the endpoints for which its requests wait.
         self.moves
             .postpone_leaving(&self.allocator, now, |gateway, shard| {
-                let mut waking = reports
-                    .get(&shard)
-                    .into_iter()
-                    .flat_map(|report| &report.waking);
-                waking.any(|backend| {
+                let Some(report) = reports.get(&shard) else {
+                    return 0;
+                };
+                // kube-proxy forgets a UDP flow when its shard leaves the EndpointSlice.
+                if report.draining_quic.contains(gateway) {
+                    return QUIC_DRAIN_SECS_MAX;
+                }
+                // Without the Gateway, a shard would not get the endpoints for which its requests wait.
+                let is_waking = report.waking.iter().any(|backend| {
                     let tenant = self.versions.index().tenant_of(&backend.namespace);
                     tenant == self.versions.index().tenant_of(&gateway.namespace)
                         || tenancy
                             .guests
                             .gateways_of(&tenant)
                             .any(|host| host == gateway)
-                })
+                });
+                if is_waking { WAKE_SECS_MAX } else { 0 }
             });
         tenancy.limited.retain(|_, (_, at)| now < *at + LIMITED_FOR);
         tenancy.budget_use.clear();

@@ -196,12 +196,17 @@ impl Planner {
             {
                 self.sync_secret(committed, gateway, &mut plan);
             }
+            // Kept listeners are not in `change`, but they follow when their port gains or loses HTTP/3.
+            let mut changes_udp_ports = false;
             if changes_listeners || self.allocator.shards(gateway).is_none() {
+                let before = self.udp_ports(gateway);
                 self.place(committed, gateway, &mut plan);
+                changes_udp_ports = before != self.udp_ports(gateway);
             }
             // `change` does not contain a listener that was excluded and can be served again.
             let has_excluded = had_excluded || !self.excluded.of(gateway).is_empty();
             if has_excluded
+                || changes_udp_ports
                 || recreated.contains(gateway)
                 || changes_listeners && self.versions.has_kept_hostnames(gateway)
             {
@@ -248,6 +253,12 @@ impl Planner {
         plan
     }
 
+    fn udp_ports(&self, gateway: &GatewayKey) -> Vec<api::PortKey> {
+        let bound = self.allocator.bindings(gateway).into_iter().flatten();
+        let ports = bound.map(|(port, _)| *port);
+        Vec::from_iter(ports.filter(|port| port.transport == api::Transport::Udp))
+    }
+
     /// Plans Gateways again: their placement, and all their entries. Cost: O(their entries).
     pub fn replan<'a>(
         &mut self,
@@ -274,6 +285,7 @@ impl Planner {
         let mut entries = delta::servable_entries(self.versions.translation(), gateway, &excluded);
         self.versions
             .add_kept_entries(committed, gateway, &excluded, &mut entries);
+        delta::remove_excluded_http3(&mut entries, &excluded);
         let rules = self.versions.translation().encoded_rules(gateway);
         let delta = delta::gateway_delta_to(committed, gateway, entries, rules);
         plan.delta.gateways.extend(delta);
@@ -452,6 +464,7 @@ impl Planner {
         &self,
         gateway: &GatewayKey,
         listener: &ListenerKey,
+        is_for_http3: bool,
     ) -> Option<(PortKey, &Binding)> {
         let mut listeners = self
             .versions
@@ -459,7 +472,10 @@ impl Planner {
             .listeners_of(gateway, &listener.owner)
             .iter();
         let (_, spec) = listeners.find(|(key, _)| key == listener)?;
-        let port = spec.port_key();
+        let port = match is_for_http3 {
+            true => spec.http3_port()?,
+            false => spec.port_key(),
+        };
         let mut excluded = self.excluded.unavailable(gateway);
         if excluded.any(|(other, _)| *other == port) {
             return None;

@@ -22,6 +22,7 @@ mod fallbacks;
 mod first_use;
 mod guests;
 mod host_owners;
+mod http3;
 mod ingresses;
 mod policies;
 mod specs;
@@ -257,7 +258,7 @@ fn a_port_that_a_shard_cannot_bind_is_excluded_and_tried_again() {
     assert_eq!(world.entries("web"), all);
     let (port, _) = world
         .planner
-        .binding_of(&key("web"), &ListenerKey::from("p80"))
+        .binding_of(&key("web"), &ListenerKey::from("p80"), false)
         .unwrap();
     assert_eq!(port, PortKey::tcp(80));
     let now = Duration::from_secs(100);
@@ -273,7 +274,7 @@ fn a_port_that_a_shard_cannot_bind_is_excluded_and_tried_again() {
     // A second shard's report about the same port changes nothing.
     let second = world
         .planner
-        .binding_of(&key("web"), &ListenerKey::from("p80"));
+        .binding_of(&key("web"), &ListenerKey::from("p80"), false);
     assert_eq!(second, None);
     assert!(world.planner.ports_to_retry(now).is_empty());
     let due = world.planner.ports_to_retry(now + Duration::from_secs(5));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{CertificateKey, GatewayKey, ListenerKey, ListenerOwner, PortKey};
-use api_snapshot::config::ListenerSpec;
+use api_snapshot::config::{ClientField, ClientSetting, ListenerSpec};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot};
 use operator_translate::{hostname, permits_certificate};
 
@@ -33,7 +33,37 @@ impl Versions {
             .collect()
     }
 
+    /// All listeners of a port must agree about HTTP/3, so a kept one follows those that are translated.
     fn kept_listener(
+        &self,
+        committed: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        key: &ListenerKey,
+    ) -> Option<ListenerSpec> {
+        let mut kept = self.committed_if_kept(committed, gateway, key)?;
+        let owners = [&ListenerOwner::Gateway, &key.owner].into_iter();
+        let mut translated = owners.flat_map(|owner| self.translation.listeners_of(gateway, owner));
+        if let Some((_, other)) = translated.find(|(_, other)| other.port_key() == kept.port_key())
+        {
+            let is_http3 = |setting: &ClientSetting| matches!(setting.field, ClientField::Http3(_));
+            let wanted = other
+                .client_settings
+                .iter()
+                .find(|setting| is_http3(setting));
+            if wanted
+                != kept
+                    .client_settings
+                    .iter()
+                    .find(|setting| is_http3(setting))
+            {
+                kept.client_settings.retain(|setting| !is_http3(setting));
+                kept.client_settings.extend(wanted.cloned());
+            }
+        }
+        Some(kept)
+    }
+
+    fn committed_if_kept(
         &self,
         committed: &RoutingSnapshot,
         gateway: &GatewayKey,

@@ -51,6 +51,8 @@ pub struct Refusal {
     pub entry: Option<GatewayEntryKey>,
     /// Whether a socket could not be bound.
     pub port_unavailable: bool,
+    /// Whether that socket is the listener's UDP socket for HTTP/3.
+    pub is_for_http3: bool,
     /// The shard's error message.
     pub message: String,
 }

@@ -339,6 +339,7 @@ mod tests {
                 revision: Revision(revision),
                 entry: None,
                 port_unavailable: true,
+                is_for_http3: false,
                 message: "address in use".into(),
             }));
             progress.gateway(&web()).unwrap().is_refused()

@@ -24,6 +24,7 @@ const OWN_CONDITIONS: &[&str] = &[
     types::PROPAGATED,
     types::DEGRADED,
     types::SETTINGS_OMITTED,
+    types::HTTP3_OMITTED,
     types::PLACED,
     types::WITHIN_QUOTA,
     types::WITHIN_BUDGET,

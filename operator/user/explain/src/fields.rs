@@ -33,7 +33,6 @@ impl Field {
     pub fn annotations(&self) -> &'static str {
         match self.name {
             "failover" | "failoverTo" => "canary",
-            "processors" => "enable-modsecurity",
             name => api::ingress::annotations_of(name).unwrap_or("the ConfigMap of ingress-nginx"),
         }
     }
@@ -203,6 +202,10 @@ fn value(field: &ClientField) -> String {
             )
         }
         ClientField::Alpn(names) => names.join(", "),
+        ClientField::Http3(http3) => match http3.advertised_port {
+            Some(port) => format!("on; Alt-Svc names port {port}"),
+            None => "on".into(),
+        },
         ClientField::EarlyHints(EarlyHints::All) => "All".into(),
         ClientField::EarlyHints(EarlyHints::Http2) => "HTTP2".into(),
         ClientField::HeaderCase(mode) => format!("{mode:?}"),

@@ -8,6 +8,7 @@ mod doctor;
 mod firewall;
 mod helm_4;
 mod hostile;
+mod http3;
 mod migrate;
 mod monitoring;
 mod roles;
@@ -20,7 +21,7 @@ use std::time::{Duration, Instant};
 
 use perf_cluster::install::{self, NAMESPACE, Package};
 use perf_cluster::{Cluster, down, up};
-use perf_testing::Counterpart::{Chromium, Page, Processors};
+use perf_testing::Counterpart::{Chromium, Http3Curl, Page, Processors};
 use serde_json::Value;
 
 use crate::support::{DownOnPanic, home, programs, reason_to_skip};
@@ -80,6 +81,19 @@ fn the_example_firewall_protects_all_gateways_and_survives_its_update() {
     with_installation(&[], |cluster, package| {
         the_quickstart_responds(cluster, package);
         firewall::it_refuses_attacks(cluster, &package.root, &programs);
+    });
+}
+
+#[test]
+fn http3_survives_an_upgrade_and_a_drain_of_the_shards() {
+    let Some(curl) = Http3Curl.find() else {
+        return;
+    };
+    with_installation(&["pool.shards=3"], |cluster, package| {
+        the_quickstart_responds(cluster, package);
+        let site = http3::Site::new(cluster, &curl);
+        site.the_udp_port_needs_the_permission_of_the_pool(package);
+        site.an_upgrade_and_a_drain_lose_no_request(package);
     });
 }
 

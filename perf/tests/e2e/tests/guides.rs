@@ -78,6 +78,12 @@ fn run(page: &str) {
         };
         path = format!("{}:{path}", processors.display());
     }
+    if script.contains("--http3-only") {
+        let Some(curl) = perf_testing::Counterpart::Http3Curl.find() else {
+            return;
+        };
+        path = format!("{}:{path}", curl.parent().unwrap().display());
+    }
     let output = Command::new("bash")
         .args(["-c", &script])
         .current_dir(&directory)
@@ -133,6 +139,7 @@ guides! {
     task_find_the_cause: "docs/tasks/find-the-cause.md",
     task_grpc: "docs/tasks/grpc.md",
     task_headers: "docs/tasks/headers.md",
+    task_http3: "docs/tasks/http3.md",
     task_https: "docs/tasks/https.md",
     task_ip_allowlist: "docs/tasks/ip-allowlist.md",
     task_jwt: "docs/tasks/jwt.md",

@@ -13,6 +13,8 @@ pub enum Counterpart {
     Envoy,
     /// etcd's program.
     Etcd,
+    /// The program of a curl that speaks HTTP/3.
+    Http3Curl,
     /// kubectl's program.
     Kubectl,
     /// nginx's program.
@@ -34,6 +36,7 @@ impl Counterpart {
             Self::Chromium => "SHARDWAY_CHROMIUM",
             Self::Envoy => "SHARDWAY_ENVOY",
             Self::Etcd => "SHARDWAY_ETCD",
+            Self::Http3Curl => "SHARDWAY_HTTP3_CURL",
             Self::Kubectl => "SHARDWAY_KUBECTL",
             Self::Nginx => "SHARDWAY_NGINX",
             Self::NodeModules => "SHARDWAY_NODE_MODULES",

@@ -71,7 +71,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let mut bin = build_optimised(PROGRAMS)?;
     let (needs_shipped_shard, with_envoy) = match name.to_str() {
         Some("grpc" | "policy-cpu" | "proxy" | "tls") => (true, true),
-        Some("l4" | "pool" | "processors" | "soak") => (true, false),
+        Some("http3" | "l4" | "pool" | "processors" | "soak") => (true, false),
         _ => (false, false),
     };
     let release_shard = bin.join("shard-proxy");
@@ -91,9 +91,12 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         build_optimised(&["shard-proxy"])?;
         command.arg("--release-shard").arg(release_shard);
     }
-    if name == "pool" && !has_peers {
+    if (name == "http3" || name == "pool") && !has_peers {
         command.arg("--peers");
         command.arg(setup::debian_13_proxies(&cache::tools())?);
+    }
+    if name == "http3" {
+        command.args(crate::go::quic_go_flag()?);
     }
     if name == "processors" {
         command.args(crate::go::processor_flags()?);

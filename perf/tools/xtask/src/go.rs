@@ -12,6 +12,8 @@ use crate::{cache, machine, setup};
 pub(crate) const EXAMPLE_PROCESSORS: &str = "api/examples/processors";
 /// The module with the processor of the suite and the benchmark.
 pub(crate) const TEST_PROCESSOR: &str = "perf/bench/processor";
+/// The module with the client and the backend of the suite and the benchmark `http3`.
+pub(crate) const HTTP3: &str = "perf/bench/http3";
 
 /// Builds packages of a module into a folder. Go builds only what has changed.
 pub(crate) fn build(
@@ -51,4 +53,12 @@ pub(crate) fn processor_flags() -> Result<Vec<OsString>, String> {
         "--envoy".into(),
         envoy.into(),
     ])
+}
+
+/// Builds the program around quic-go, and returns the flag with its path.
+pub(crate) fn quic_go_flag() -> Result<[OsString; 2], String> {
+    machine::go()?;
+    let programs = target().join("tools/http3");
+    build(HTTP3, &["."], &programs)?;
+    Ok(["--quic-go".into(), programs.join("http3").into()])
 }

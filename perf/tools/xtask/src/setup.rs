@@ -156,17 +156,32 @@ pub(crate) fn valgrind() -> Result<(), String> {
 
 /// Returns the folder with HAProxy and nginx of Debian 13, below `folder`; unpacks them the first time.
 pub(crate) fn debian_13_proxies(folder: &Path) -> Result<PathBuf, String> {
-    let folder = folder.join("debian-13");
+    let packages = ["haproxy=3.0.11-*", "nginx=1.26.3-*"];
+    debian_13(&folder.join("debian-13"), &packages)
+}
+
+/// Returns the curl of Debian 13, below `folder`; unpacks it the first time. The curl of Debian 12 lacks HTTP/3.
+pub(crate) fn http3_curl(folder: &Path) -> Result<PathBuf, String> {
+    let programs = debian_13(&folder.join("debian-13-curl"), &["curl=8.14.1-*"])?;
+    Ok(programs.join("curl"))
+}
+
+/// Returns the folder with the programs of these packages. Versions end with `-*`, because the archive keeps only the newest revision.
+fn debian_13(folder: &Path, packages: &[&str]) -> Result<PathBuf, String> {
+    let failed = |error: std::io::Error| format!("set up {}: {error}", folder.display());
+    fs::create_dir_all(folder).map_err(failed)?;
+    // Other checkouts use the same folder.
+    let lock = fs::File::open(folder).map_err(failed)?;
+    lock.lock().map_err(failed)?;
     let programs = folder.join("bin");
     if !programs.exists() {
-        println!("xtask: unpacking HAProxy and nginx of Debian 13");
-        fs::create_dir_all(&folder)
-            .map_err(|error| format!("create {}: {error}", folder.display()))?;
+        // Ubuntu has this package too, but does not install it.
+        let keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";
+        self::packages(&[("debian-archive-keyring", keyring)])?;
+        println!("xtask: unpacking {} of Debian 13", packages.join(" and "));
         let mut script = Command::new("sh");
         script.arg(root().join("perf/tools/xtask/unpack-debian-13.sh"));
-        // The archive keeps only the newest revision of each version.
-        script.args(["haproxy=3.0.11-*", "nginx=1.26.3-*"]);
-        script.current_dir(&folder);
+        script.args(packages).current_dir(folder);
         run(script)?;
     }
     Ok(programs)

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use crate::bench::envoy_flag;
 use crate::workspace::{build_packages, link_programs, root, run, target};
-use crate::{build, machine, node, setup};
+use crate::{build, cache, machine, node, setup};
 
 struct Suite {
     name: &'static str,
@@ -28,6 +28,7 @@ const SUITES: &[Suite] = &[
     },
     suite("autobahn", "WebSockets, next to direct connections"),
     suite("curl", "each version of HTTP"),
+    suite("http3", "HTTP/3 with curl, quic-go and Chromium"),
     suite("applications", "real programs, next to direct connections"),
     Suite {
         flags: &["--link"],
@@ -84,6 +85,10 @@ fn install_packages(name: &str) -> Result<(), String> {
             ]
         }
         "autobahn" | "grpc" => &[OPENSSL],
+        "http3" => {
+            setup::chromium()?;
+            &[OPENSSL]
+        }
         "ingress" => &[("curl", "/usr/bin/curl"), OPENSSL],
         "providers" => &[
             ("default-jdk-headless", "/usr/bin/javac"),
@@ -106,7 +111,7 @@ fn install_packages(name: &str) -> Result<(), String> {
 fn require_programs(name: &str) -> Result<(), &'static str> {
     match name {
         "applications" => machine::conda().and_then(|()| node::require()),
-        "grpc" | "h2spec" | "processors" | "providers" => machine::go(),
+        "grpc" | "h2spec" | "http3" | "processors" | "providers" => machine::go(),
         "autobahn" => {
             let output = Command::new(python2()).arg("--version").output();
             output
@@ -231,6 +236,11 @@ fn install(name: &str) -> Result<Vec<OsString>, String> {
             let package = "github.com/summerwind/h2spec/cmd/h2spec".to_owned();
             let program = go("h2spec", &[package])?.join("h2spec");
             vec!["--program".into(), program.into()]
+        }
+        "http3" => {
+            let curl = ["--curl".into(), setup::http3_curl(&cache::tools())?.into()];
+            let chromium = ["--chromium".into(), setup::chromium()?.into()];
+            [curl, chromium, crate::go::quic_go_flag()?].concat()
         }
         "providers" => {
             let folder = target().join("suites/providers");

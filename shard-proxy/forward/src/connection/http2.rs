@@ -1,7 +1,7 @@
 //! HTTP/2 on a client's connection.
 
 mod requests;
-mod stream;
+pub(super) mod stream;
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 
-use self::requests::Requests;
+pub(super) use self::requests::Requests;
 use super::phase_lasts;
 use crate::cause::ConnectionCause;
 use crate::context::{Connection, Phase};
 use crate::delivery::{Content, Delivery, QUIET};
-use crate::http2::{Driver, Error, Link, Role, Settings};
+use crate::http2::{Driver, Error, Link, ReceivedBody, Role, Settings};
 use crate::log;
+use crate::request_body::StreamBody;
 use crate::stream::ClientStream;
 use crate::streams::{Streams, Verdict};
 use crate::tcp_state::TcpProbe;
@@ -98,8 +99,14 @@ pub(super) async fn serve(
             }
             requests.begin_round();
             while let Some((request, sender, receiver)) = link.accept() {
-                let (future, stream) =
-                    stream::begin(&connection, &streams, request, sender, receiver);
+                let body = receiver
+                    .filter(|receiver| !receiver.is_read())
+                    .map(|receiver| {
+                        let body = ReceivedBody::new(receiver, request.length);
+                        body.count_in(&connection.state.held_bytes);
+                        StreamBody::Http2(body)
+                    });
+                let (future, stream) = stream::begin(&connection, &streams, request, sender, body);
                 requests.start(future, stream);
             }
         }

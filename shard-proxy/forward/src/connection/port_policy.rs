@@ -25,15 +25,28 @@ pub(super) async fn admit(
     stream: &mut TcpSocket,
     policy: &ClientPolicy,
 ) -> Result<Option<CountedConnection>, ConnectionCause> {
-    let mut config = ForwardConfig::clone(&client.worker.config);
-    config.apply(policy);
-    let _ = client.state.port_config.set(Arc::new(config));
+    apply(client, policy);
     if let Some(protocol) = &policy.proxy_protocol
         && let Some((source, port)) = proxied_client(client, stream, protocol).await?
     {
         client.peer = SocketAddr::new(source.ip().to_canonical(), source.port());
         client.state.proxied_port.set(Some(port));
     }
+    count(client, policy)
+}
+
+/// Sets the limits of a connection.
+pub(super) fn apply(client: &Client, policy: &ClientPolicy) {
+    let mut config = ForwardConfig::clone(&client.worker.config);
+    config.apply(policy);
+    let _ = client.state.port_config.set(Arc::new(config));
+}
+
+/// Counts a connection for its client, if the port limits that number.
+pub(super) fn count(
+    client: &Client,
+    policy: &ClientPolicy,
+) -> Result<Option<CountedConnection>, ConnectionCause> {
     policy
         .limits
         .connections_per_client

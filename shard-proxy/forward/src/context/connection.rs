@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use http::HeaderValue;
+use http::{HeaderValue, Version};
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{AsValue, response};
 
@@ -33,7 +33,8 @@ const RECONNECT_WITHIN: Duration = Duration::from_secs(7);
 #[derive(Clone)]
 pub(crate) enum Protocol {
     Http1(Rc<Http1Connection>),
-    Http2(Rc<Streams>),
+    /// HTTP/2 or HTTP/3.
+    Multiplexed(Rc<Streams>),
 }
 
 /// Why a request is refused before it is routed.
@@ -165,7 +166,7 @@ impl Connection {
                 || self.state.has_request_tenant.get()
                     && !Arc::ptr_eq(&last.gateway, &member.gateway)
         };
-        if self.is_http2() && last.as_ref().is_some_and(is_other_tenant) {
+        if self.is_multiplexed() && last.as_ref().is_some_and(is_other_tenant) {
             let refusing = Self::new(
                 &self.client(),
                 Arc::clone(&self.config),
@@ -238,7 +239,7 @@ impl Connection {
     /// Makes the client open a new connection, by `Connection: close` or GOAWAY. Requests in progress continue.
     pub(crate) fn retire(&self) {
         self.state.must_end.set(true);
-        if let Protocol::Http2(streams) = &self.protocol {
+        if let Protocol::Multiplexed(streams) = &self.protocol {
             streams.retire();
         }
     }
@@ -265,8 +266,28 @@ impl Connection {
             })
     }
 
-    pub(crate) fn is_http2(&self) -> bool {
-        matches!(self.protocol, Protocol::Http2(_))
+    /// The HTTP version of a request as its client has sent it. Its head has another one after a conversion, and for HTTP/3.
+    pub(crate) fn version(&self, parts: &Parts) -> Version {
+        match &self.protocol {
+            Protocol::Multiplexed(streams) if streams.are_of_quic => Version::HTTP_3,
+            Protocol::Multiplexed(_) => Version::HTTP_2,
+            Protocol::Http1(_) if parts.version == Version::HTTP_10 => Version::HTTP_10,
+            Protocol::Http1(_) => Version::HTTP_11,
+        }
+    }
+
+    /// [`Connection::version`] for logs, authorizers and processors.
+    pub(crate) fn protocol_name(&self, parts: &Parts) -> &'static str {
+        match self.version(parts) {
+            Version::HTTP_3 => "HTTP/3",
+            Version::HTTP_2 => "HTTP/2",
+            Version::HTTP_10 => "HTTP/1.0",
+            _ => "HTTP/1.1",
+        }
+    }
+
+    pub(crate) fn is_multiplexed(&self) -> bool {
+        matches!(self.protocol, Protocol::Multiplexed(_))
     }
 
     /// Forwards an interim response (1xx). Only the task of its request may call this.
@@ -276,13 +297,13 @@ impl Connection {
                 if head.status != http::StatusCode::CONTINUE
                     && !self.config.sends_hints_to_http1 => {}
             Protocol::Http1(client) => client.queue_interim(head),
-            Protocol::Http2(streams) => streams.queue_interim(head),
+            Protocol::Multiplexed(streams) => streams.queue_interim(head),
         }
     }
 
-    /// Where connections with the client's login are kept. An HTTP/2 client has no such place: it can be a proxy for many users.
+    /// Where connections with the client's login are kept. A client of HTTP/2 or HTTP/3 has no such place: it can be a proxy for many users.
     pub(crate) fn logins(&self) -> Option<&Logins> {
-        (!self.is_http2()).then_some(&self.state.logins)
+        (!self.is_multiplexed()).then_some(&self.state.logins)
     }
 }
 

@@ -141,7 +141,7 @@ impl Connection {
             return Err(refused.limit);
         }
         state.has_request_tenant.set(true);
-        if let (true, Protocol::Http2(streams)) = (is_new, &self.protocol) {
+        if let (true, Protocol::Multiplexed(streams)) = (is_new, &self.protocol) {
             streams.limit_changed();
         }
         Ok(())
@@ -159,12 +159,19 @@ impl Connection {
             .is_some_and(|streams| streams.are_mixed.get())
     }
 
+    /// Whether bodies keep to the byte rates instead of the socket. A pause of a QUIC connection would also delay its acknowledgements.
+    #[inline]
+    pub(crate) fn throttles_bodies(&self) -> bool {
+        self.streams()
+            .is_some_and(|streams| streams.are_mixed.get() | streams.are_of_quic)
+    }
+
     /// `None` for HTTP/1.1.
     #[inline]
     pub(crate) fn streams(&self) -> Option<&Rc<crate::streams::Streams>> {
         match &self.protocol {
             Protocol::Http1(_) => None,
-            Protocol::Http2(streams) => Some(streams),
+            Protocol::Multiplexed(streams) => Some(streams),
         }
     }
 

@@ -54,6 +54,8 @@ pub(crate) struct ConnectionState {
     pub(crate) is_loss_reported: Cell<bool>,
     /// Its socket, which the task owns.
     descriptor: Cell<Option<RawFd>>,
+    /// Whether its port and its listener served HTTP/3 when it began.
+    pub(crate) advertises_http3: Cell<bool>,
     /// Set if the port has a ClientPolicy.
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
     /// The destination port in its PROXY header.
@@ -133,6 +135,7 @@ impl OpenConnection {
             is_cut_off: Cell::new(false),
             is_loss_reported: Cell::new(false),
             descriptor: Cell::default(),
+            advertises_http3: Cell::new(false),
             port_config: OnceCell::new(),
             proxied_port: Cell::default(),
             certificates: OnceCell::new(),
@@ -187,6 +190,11 @@ impl Drop for OpenConnection {
 }
 
 impl ConnectionState {
+    /// The socket that has accepted it. On a shared address, that is the one of the front.
+    pub(crate) fn socket(&self) -> &Socket {
+        &self.socket
+    }
+
     pub(crate) fn tenant(&self) -> Arc<Tenant> {
         Arc::clone(&self.seat.borrow().tenant)
     }
@@ -249,7 +257,7 @@ impl ConnectionState {
         self.requests.get()
     }
 
-    fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.requests.get() > 0
     }
 

@@ -15,6 +15,7 @@ use shard_proxy_http2::{
 use shard_proxy_table::head::{request, response};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::SendHalf;
 use crate::buffers;
 use crate::quota::QuotaPart;
 use crate::streams::PACE_BYTES_PER_SEC;
@@ -269,44 +270,34 @@ impl Link {
     }
 }
 
-/// Each of these does nothing after the end or the failure of the stream.
-impl Sender {
-    /// Sends an interim or the final head. `length` is for a head without `content-length`.
-    pub(crate) fn send_response(
-        &self,
-        parts: &response::Parts,
-        length: Option<u64>,
-        is_last: bool,
-    ) {
+impl SendHalf for Sender {
+    fn send_response(&self, parts: &response::Parts, length: Option<u64>, is_last: bool) {
         self.link
             .session_mut()
             .send_response(self.slot, parts, length, is_last);
     }
 
-    pub(crate) fn reset(&self, reason: Reason) {
+    fn reset(&self, reason: Reason) {
         self.link.session_mut().send_reset(self.slot, reason);
     }
 
-    /// Ready when the stream was reset, or its connection has ended. The task is also woken when [`Sender::has_room`] changes.
-    pub(crate) fn poll_failure(&self, cx: &Context<'_>) -> Poll<()> {
+    fn poll_failure(&self, cx: &Context<'_>) -> Poll<()> {
         self.link.session_mut().poll_failure(cx, self.slot)
     }
 
-    /// Ready when the peer sends nothing more. Only after the end of the shard's message.
-    pub(crate) fn poll_received_all(&self, cx: &Context<'_>) -> Poll<()> {
+    fn poll_received_all(&self, cx: &Context<'_>) -> Poll<()> {
         match self.has_received_all() {
             true => Poll::Ready(()),
             false => self.poll_failure(cx),
         }
     }
 
-    pub(crate) fn has_received_all(&self) -> bool {
+    fn has_received_all(&self) -> bool {
         self.link.session().has_received_all(self.slot)
     }
 
-    /// Ready when the connection has the end of the message, with whether it has lost a part instead. Only after that end.
     #[inline]
-    pub(crate) fn poll_sent(&self, cx: &Context<'_>) -> Poll<Result<(), ()>> {
+    fn poll_sent(&self, cx: &Context<'_>) -> Poll<Result<(), ()>> {
         let session = &mut *self.link.session_mut();
         if !session.has_sent_all(self.slot) {
             std::task::ready!(session.poll_failure(cx, self.slot));
@@ -318,19 +309,19 @@ impl Sender {
         })
     }
 
-    pub(super) fn is_sending(&self) -> bool {
+    fn is_sending(&self) -> bool {
         self.link.session().is_sending(self.slot)
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    fn has_room(&self) -> bool {
         self.link.session().has_room(self.slot)
     }
 
-    pub(super) fn send_data(&self, piece: Bytes, is_last: bool) {
+    fn send_data(&self, piece: Bytes, is_last: bool) {
         self.link.session_mut().send_data(self.slot, piece, is_last);
     }
 
-    pub(super) fn send_end(&self, trailers: Option<HeaderMap>) {
+    fn send_end(&self, trailers: Option<HeaderMap>) {
         self.link.session_mut().send_end(self.slot, trailers);
     }
 }

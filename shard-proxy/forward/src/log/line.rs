@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api::RouteKey;
 use http::header::{HOST, USER_AGENT};
-use http::{HeaderName, Method, Version};
+use http::{HeaderName, Method};
 use shard_proxy_table::head::request::Parts;
 
 use crate::budget::Limit;
@@ -81,11 +81,7 @@ impl Line {
             },
             host: cut(without_user(host.unwrap_or_default()), VALUE_BYTES_MAX),
             path: cut(without_session(uri.path()), PATH_BYTES_MAX),
-            protocol: match parts.version {
-                _ if connection.is_http2() => "HTTP/2",
-                Version::HTTP_10 => "HTTP/1.0",
-                _ => "HTTP/1.1",
-            },
+            protocol: connection.protocol_name(parts),
             route: None,
             upstream: None,
             retries: 0,

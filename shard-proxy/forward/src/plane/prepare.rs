@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Instant;
 
 use api::{GatewayKey, ListenerKey, PortKey, RouteKind, Transport};
-use api_snapshot::config::PortProtocol;
+use api_snapshot::config::{Http3, PortProtocol};
 use api_snapshot::facts::Binding;
 use parking_lot::Mutex;
 
@@ -24,6 +25,8 @@ pub struct PreparedGateway {
     table: GatewayTable,
     wanted: Wanted,
     membership: Option<Membership>,
+    /// The listener ports with HTTP/3, and their public UDP ports.
+    http3: Vec<(u16, u16, Http3)>,
 }
 
 /// A table cannot be served. The current one stays active.
@@ -37,6 +40,8 @@ pub enum PrepareError {
         listener: ListenerKey,
         /// The listener's port.
         port: PortKey,
+        /// Whether it is the UDP port of an HTTPS listener.
+        is_for_http3: bool,
         /// The address.
         address: SocketAddr,
         /// The reason.
@@ -125,7 +130,7 @@ impl DataPlane {
         let membership = self
             .membership(&pending.gateway, &table)
             .map_err(|(port, source)| PrepareError::Tls { port, source })?;
-        let mut sockets = BTreeMap::new();
+        let (mut sockets, mut http3) = (BTreeMap::new(), Vec::new());
         let tcp_ports = table.ports().map(PortKey::tcp);
         let ports = tcp_ports.chain(table.udp_ports().map(PortKey::udp));
         // A member uses the sockets of its front.
@@ -148,14 +153,25 @@ impl DataPlane {
                 public_port: binding.public_port,
                 protocol,
             };
-            let transport = port.transport;
-            let mut add = |ip, port| {
-                let address = SocketAddr::new(ip, port);
-                sockets.insert(SocketKey { address, transport }, to);
+            let mut add = |binding: &Binding, transport| {
+                let target = SocketAddr::new(self.config.target_address, binding.target_port);
+                let public = binding
+                    .addresses
+                    .iter()
+                    .map(|ip| SocketAddr::new(*ip, binding.public_port));
+                for address in public.chain([target]) {
+                    sockets.insert(SocketKey { address, transport }, to);
+                }
             };
-            add(self.config.target_address, binding.target_port);
-            for ip in &binding.addresses {
-                add(*ip, binding.public_port);
+            add(binding, port.transport);
+            // Its requests have the public port of TCP, which is that of their origin.
+            if protocol == PortProtocol::Tls
+                && let Some((settings, udp)) = table
+                    .http3(port.port)
+                    .zip(bindings.get(&PortKey::udp(port.port)))
+            {
+                add(udp, Transport::Udp);
+                http3.push((port.port, udp.public_port, settings));
             }
         }
         let mut tls = HashMap::new();
@@ -177,9 +193,17 @@ impl DataPlane {
                     port,
                     transport: socket.transport,
                 };
+                let is_for_http3 =
+                    to.protocol == PortProtocol::Tls && port.transport == Transport::Udp;
+                let of_listener = if is_for_http3 {
+                    PortKey::tcp(port.port)
+                } else {
+                    port
+                };
                 PrepareError::Bind {
-                    listener: listener_of(&table, port),
+                    listener: listener_of(&table, of_listener),
                     port,
+                    is_for_http3,
                     address: socket.address,
                     source,
                 }
@@ -200,6 +224,7 @@ impl DataPlane {
             table,
             wanted,
             membership,
+            http3,
         })
     }
 
@@ -245,6 +270,7 @@ impl DataPlane {
             table,
             wanted,
             membership,
+            http3,
         } in prepared
         {
             let gateway = Arc::clone(&pending.gateway);
@@ -254,6 +280,7 @@ impl DataPlane {
             self.assign_tenant(&gateway);
             self.set_membership(&gateway.key, membership);
             gateway.set_removed(false);
+            gateway.alt_svc.set(&http3, Instant::now());
             let ports = wanted.sockets.values();
             let ports = ports.filter(|to| to.protocol != PortProtocol::Udp);
             gateway.set_public_ports(ports.map(|to| (to.listener_port, to.public_port)));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use api::{GatewayKey, PortKey, Transport};
 use api_snapshot::config::PortProtocol;
@@ -15,6 +15,7 @@ use socket2::{Domain, Protocol, Type};
 use crate::config::UNSENT_BYTES;
 use crate::context::{SocketId, SocketProtocol, SocketSpec};
 use crate::gateway::Gateway;
+use crate::quic::SocketGroup;
 use crate::tls::TlsPort;
 use crate::worker::BoundSocket;
 
@@ -36,6 +37,7 @@ impl fmt::Display for SocketKey {
 pub(super) struct SocketPurpose {
     pub(super) listener_port: u16,
     pub(super) public_port: u16,
+    /// `Tls` on a UDP socket is QUIC.
     pub(super) protocol: PortProtocol,
 }
 
@@ -73,6 +75,8 @@ pub(super) struct Sockets {
     /// Needed but not open: another Gateway still has the address, or it could not be opened. Each change of sockets tries
     /// again. Bounded by the number of needed sockets.
     waiting: BTreeMap<SocketKey, BTreeSet<GatewayKey>>,
+    /// The sockets for HTTP/3. They stay open while their connections drain, and serve the next Gateway that needs their address.
+    quic_groups: HashMap<SocketKey, Weak<SocketGroup>>,
     /// The last result of [`Sockets::ports_at`]. Cleared when the ports may have changed.
     ports: Option<(IpAddr, PortSet)>,
 }
@@ -245,19 +249,29 @@ impl Sockets {
                 SocketProtocol::Tls(config)
             }
         };
-        let bound = match wanted.spare.remove(&key) {
-            Some(bound) => bound,
-            None => bind_all(key, workers)?,
-        };
-        let start = |socket: socket2::Socket| match key.transport {
-            Transport::Tcp => {
-                socket.listen(backlog)?;
-                Ok(BoundSocket::Tcp(socket.into()))
+        let sockets = match (key.transport, to.protocol) {
+            (Transport::Tcp, _) => {
+                let spare = wanted.spare.remove(&key);
+                let bound = spare
+                    .map_or_else(|| bind_all(key, workers), Ok)?
+                    .into_iter();
+                let listen = |socket: socket2::Socket| {
+                    socket
+                        .listen(backlog)
+                        .map(|()| BoundSocket::Tcp(socket.into()))
+                };
+                bound.map(listen).collect::<io::Result<_>>()?
             }
-            Transport::Udp => Ok(BoundSocket::Udp(socket.into())),
+            (Transport::Udp, PortProtocol::Tls) => {
+                let group = quic_group(&mut self.quic_groups, key, workers)?;
+                Vec::from_iter((0..workers).map(|_| BoundSocket::Quic(Arc::clone(&group))))
+            }
+            (Transport::Udp, _) => {
+                let bound = bind_all(key, workers)?.into_iter();
+                self.quic_groups.remove(&key);
+                Vec::from_iter(bound.map(|socket| BoundSocket::Udp(socket.into())))
+            }
         };
-        let sockets: io::Result<Vec<BoundSocket>> = bound.into_iter().map(start).collect();
-        let sockets = sockets?;
         self.last_id += 1;
         let id = SocketId(self.last_id);
         let spec = SocketSpec {
@@ -304,6 +318,23 @@ impl Sockets {
         all.sort();
         all
     }
+}
+
+/// The sockets that are still open at an address, or new ones.
+fn quic_group(
+    groups: &mut HashMap<SocketKey, Weak<SocketGroup>>,
+    key: SocketKey,
+    workers: usize,
+) -> io::Result<Arc<SocketGroup>> {
+    if let Some(group) = groups.get(&key).and_then(Weak::upgrade) {
+        return Ok(group);
+    }
+    if groups.len() == groups.capacity() {
+        groups.retain(|_, group| group.strong_count() > 0);
+    }
+    let group = SocketGroup::new(bind_all(key, workers)?);
+    groups.insert(key, Arc::downgrade(&group));
+    Ok(group)
 }
 
 /// Binds one socket for each worker without listening. If they listened, connections would wait for an activation that may

@@ -50,8 +50,28 @@ impl DataPlane {
         let waking = self.backends.wakeables.wanted();
         ShardUsage {
             waking,
+            draining_quic: self.draining_quic(),
             ..meter.usage.clone()
         }
+    }
+
+    fn draining_quic(&self) -> Vec<api::GatewayKey> {
+        let mut draining = Vec::new();
+        self.leaving_gateways.lock().retain(|key, gateway| {
+            let leaving = gateway
+                .upgrade()
+                .filter(|gateway| gateway.is_leaving() && !gateway.is_removed());
+            if leaving.as_ref().is_some_and(|gateway| {
+                gateway
+                    .quic_connections
+                    .load(std::sync::atomic::Ordering::Relaxed)
+                    > 0
+            }) {
+                draining.push(key.clone());
+            }
+            leaving.is_some()
+        });
+        draining
     }
 
     /// Reads the counters after the drain. Returns the number of reports that the leader needs to get all recent usage.

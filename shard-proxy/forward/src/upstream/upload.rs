@@ -7,7 +7,7 @@ use std::task::Poll;
 use tokio::task::JoinHandle;
 
 use super::shared::StreamPermit;
-use crate::http2::{BodySender, Sender};
+use crate::http2::{BodySender, SendHalf, Sender};
 use crate::request_body::{Progress, RequestBody};
 use crate::reuse::ReusedRc;
 

@@ -4,6 +4,7 @@
 
 pub mod access;
 pub mod http2;
+pub mod http3;
 pub mod retry;
 pub mod streams;
 pub mod tls;
@@ -242,6 +243,7 @@ impl Shard {
             .chain(
                 table
                     .udp_ports()
+                    .chain(table.ports().filter(|port| table.http3(*port).is_some()))
                     .map(|port| (PortKey::udp(port), binding(port))),
             )
             .collect();

@@ -9,7 +9,7 @@ use api_telemetry::names;
 
 use super::backend::{Backend, Failure, Reply};
 use super::case::{Case, case};
-use super::{command, curl, describe};
+use super::{command, curl, describe, start};
 use crate::support::{Shard, refusing, rule, wait_for};
 
 const OK: &str = "status=200 complete";
@@ -25,15 +25,13 @@ fn post() -> Case {
     case("", "/").with(&["-d", "abc"])
 }
 
-fn shard(backends: &[(&str, u32)]) -> Shard {
-    let shard = Shard::with(vec![rule("/", backends, vec![])], |_| {});
-    drop(shard.connect());
-    shard
+fn shard(version: &str, backends: &[(&str, u32)]) -> Shard {
+    start(version, vec![rule("/", backends, vec![])], |_| {})
 }
 
 fn weights_divide_requests(version: &str, protocol: BackendProtocol) {
     let weights = [("a", 3), ("b", 1), ("c", 0)];
-    let shard = shard(&weights);
+    let shard = shard(version, &weights);
     let backends = weights.map(|(name, _)| {
         let backend = Backend::start(protocol, post().reply);
         shard.backend(name, protocol, &[backend.address]);
@@ -51,7 +49,10 @@ fn weights_divide_requests(version: &str, protocol: BackendProtocol) {
 }
 
 fn another_endpoint_gets_a_request_that_was_refused(version: &str, protocol: BackendProtocol) {
-    let (shard, good) = (shard(&[("a", 1)]), Backend::start(protocol, post().reply));
+    let (shard, good) = (
+        shard(version, &[("a", 1)]),
+        Backend::start(protocol, post().reply),
+    );
     for count in 1..=10 {
         // New addresses, because those that have refused are ejected.
         shard.backend("a", protocol, &[refusing(), refusing(), good.address]);
@@ -69,7 +70,7 @@ fn an_endpoint_without_answers_is_ejected(version: &str, protocol: BackendProtoc
         ..Reply::default()
     };
     let [good, bad] = [post().reply, failing].map(|reply| Backend::start(protocol, reply));
-    let shard = shard(&[("a", 1)]);
+    let shard = shard(version, &[("a", 1)]);
     shard.backend("a", protocol, &[good.address, bad.address]);
     // Without an ejection, such a series has a probability of 1 in 30 million.
     let mut successes = 0;
@@ -87,10 +88,9 @@ fn an_endpoint_without_answers_is_ejected(version: &str, protocol: BackendProtoc
 }
 
 fn a_stalled_upload_ends(version: &str, protocol: BackendProtocol) {
-    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+    let shard = start(version, vec![rule("/", &[("a", 1)], vec![])], |config| {
         config.client_idle_timeout = Duration::from_secs(2);
     });
-    drop(shard.connect());
     let backend = Backend::start(protocol, post().reply);
     shard.backend("a", protocol, &[backend.address]);
     // With `-T .`, curl reads the response while its input has no data.

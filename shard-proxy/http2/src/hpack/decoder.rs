@@ -101,10 +101,10 @@ impl Decoder {
             _ => 4,
         };
         let (kind, name_bytes) = match integer(block, prefix_bits)? {
-            0 => string(block, &mut self.name).map(|name| (Kind::parse(name), name.len()))?,
+            0 => string(block, 7, &mut self.name).map(|name| (Kind::parse(name), name.len()))?,
             index => entry(&self.entries, index).map(|entry| (entry.kind(), entry.name_bytes))?,
         };
-        let value = string(block, &mut self.value)?;
+        let value = string(block, 7, &mut self.value)?;
         if first >= 0x40 {
             let entry = Entry::new(kind, name_bytes, value);
             let emitted = emit(entry.field(), entry.bytes);
@@ -145,7 +145,7 @@ fn entry(dynamic: &VecDeque<Entry>, index: usize) -> Option<&Entry> {
 
 /// Section 5.1. It refuses more than four further bytes, because no valid size or index needs them.
 #[inline]
-fn integer(block: &mut &[u8], prefix_bits: u32) -> Option<usize> {
+pub(crate) fn integer(block: &mut &[u8], prefix_bits: u32) -> Option<usize> {
     let prefix_max = (1 << prefix_bits) - 1;
     let mut value = usize::from(*block.split_off_first()?) & prefix_max;
     if value < prefix_max {
@@ -163,12 +163,13 @@ fn integer(block: &mut &[u8], prefix_bits: u32) -> Option<usize> {
 
 /// Section 5.2. The result is a part of the block, or it is in `text`.
 #[inline]
-fn string<'text, 'block: 'text>(
+pub(crate) fn string<'text, 'block: 'text>(
     block: &mut &'block [u8],
+    prefix_bits: u32,
     text: &'text mut Vec<u8>,
 ) -> Option<&'text [u8]> {
-    let is_huffman = *block.first()? >= 0x80;
-    let length = integer(block, 7)?;
+    let is_huffman = *block.first()? & 1 << prefix_bits != 0;
+    let length = integer(block, prefix_bits)?;
     let bytes = block.split_off(..length)?;
     if !is_huffman {
         return Some(bytes);

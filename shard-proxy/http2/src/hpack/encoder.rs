@@ -41,14 +41,14 @@ pub(crate) fn field(block: &mut BytesMut, name: &[u8], value: &[u8], is_sensitiv
 }
 
 #[inline]
-fn string(block: &mut BytesMut, text: &[u8]) {
+pub(crate) fn string(block: &mut BytesMut, text: &[u8]) {
     integer(block, 0, 7, text.len());
     block.extend_from_slice(text);
 }
 
 /// Section 5.1. `kind` has the bits above the prefix.
 #[inline]
-fn integer(block: &mut BytesMut, kind: u8, prefix_bits: u32, value: usize) {
+pub(crate) fn integer(block: &mut BytesMut, kind: u8, prefix_bits: u32, value: usize) {
     let prefix_max = (1 << prefix_bits) - 1;
     block.extend_from_slice(&[kind | value.min(prefix_max) as u8]);
     let Some(mut rest) = value.checked_sub(prefix_max) else {

@@ -11,7 +11,7 @@ use shard_proxy_table::message::length::TARGET_BYTES_MAX;
 
 /// The name of a field.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Kind<'a> {
+pub(crate) enum Kind<'a> {
     Method,
     Scheme,
     Authority,
@@ -42,7 +42,7 @@ pub(crate) enum Pseudo {
 }
 
 impl<'a> Kind<'a> {
-    pub(super) fn parse(name: &'a [u8]) -> Self {
+    pub(crate) fn parse(name: &'a [u8]) -> Self {
         match name {
             b":method" => Self::Method,
             b":scheme" => Self::Scheme,
@@ -54,7 +54,7 @@ impl<'a> Kind<'a> {
     }
 
     #[inline]
-    pub(super) fn with_value(self, value: &'a [u8]) -> Field<'a> {
+    pub(crate) fn with_value(self, value: &'a [u8]) -> Field<'a> {
         let pseudo = match self {
             Self::Regular(name) => {
                 let value = Value::new(value).filter(|value| !is_of_http1_connection(name, *value));

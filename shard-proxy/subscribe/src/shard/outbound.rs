@@ -40,10 +40,10 @@ pub(super) fn failed(
     revision: Revision,
     failure: PrepareFailure,
 ) -> FromShard {
-    let reason = if failure.port_unavailable {
-        delivery::RefusedReason::PortUnavailable
-    } else {
-        delivery::RefusedReason::Unreadable
+    let reason = match (failure.port_unavailable, failure.is_for_http3) {
+        (true, true) => delivery::RefusedReason::Http3PortUnavailable,
+        (true, false) => delivery::RefusedReason::PortUnavailable,
+        (false, _) => delivery::RefusedReason::Unreadable,
     };
     let listener = failure.listener.map(GatewayEntryKey::Listener);
     from_shard(from_shard::Message::Refused(delivery::Refused {

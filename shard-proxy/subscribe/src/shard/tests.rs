@@ -82,6 +82,7 @@ impl Plane for FakePlane {
             return Err(PrepareFailure {
                 listener: Some("web".into()),
                 port_unavailable: true,
+                is_for_http3: false,
                 message: "too many open files".into(),
             });
         }
@@ -91,6 +92,7 @@ impl Plane for FakePlane {
                 return Err(PrepareFailure {
                     listener: Some("web".into()),
                     port_unavailable: false,
+                    is_for_http3: false,
                     message: format!("port {port} has no binding"),
                 });
             };

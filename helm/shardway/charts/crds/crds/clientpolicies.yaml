@@ -38,10 +38,10 @@ spec:
           spec:
             description: >-
               Each field is merged separately, and as a whole. proxyProtocol, timeouts,
-              limits, headerCase and earlyHints apply to all listeners of a port.
+              limits, headerCase, earlyHints and http3 apply to all listeners of a port.
             properties:
               alpn:
-                description: "The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list."
+                description: "The protocols that a TLS handshake can select, the preferred one first. Default: none for a TLS listener. An HTTPS listener uses h2, http/1.1 and http/1.0, or those of them that are in the list; it then serves HTTP/3 only if the list also has h3."
                 items:
                   pattern: ^[!-~]{1,64}$
                   type: string
@@ -118,9 +118,9 @@ spec:
                   strategy Overrides still apply.
                 items:
                   pattern: >-
-                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx)$
+                    ^(clientIP|proxyProtocol|tls|clientCertificate|timeouts|limits|paths|headerCase|headers|alpn|earlyHints|ingressNginx|http3)$
                   type: string
-                maxItems: 12
+                maxItems: 13
                 minItems: 1
                 type: array
               earlyHints:
@@ -151,6 +151,20 @@ spec:
                       has sent one.
                     nullable: true
                     type: boolean
+                type: object
+              http3:
+                description: >-
+                  HTTPS listeners also serve HTTP/3, on the UDP port with their number. In a
+                  cluster, the ShardPool must allow it.
+                nullable: true
+                properties:
+                  advertisedPort:
+                    description: "The UDP port in the header Alt-Svc, if clients reach the listener through another port. Default: the port of the listener."
+                    format: int32
+                    maximum: 65535.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                 type: object
               ingressNginx:
                 description: "Backends get the headers of ingress-nginx: X-Scheme, X-Forwarded-Scheme, X-Original-Forwarded-For and X-Original-Forwarded-Host, but not Proxy."
@@ -379,7 +393,7 @@ spec:
                 has(self.disable) || has(self.clientIP) || has(self.proxyProtocol) ||
                 has(self.tls) || has(self.clientCertificate) || has(self.timeouts) || has(self.limits) ||
                 has(self.paths) || has(self.headerCase) || has(self.headers) || has(self.alpn) ||
-                has(self.earlyHints) || has(self.ingressNginx)
+                has(self.earlyHints) || has(self.ingressNginx) || has(self.http3)
           status:
             description: The status of a policy.
             nullable: true

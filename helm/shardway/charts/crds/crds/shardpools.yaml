@@ -168,6 +168,15 @@ spec:
                 minimum: 1.0
                 nullable: true
                 type: integer
+              http3:
+                description: |-
+                  Whether a ClientPolicy can turn HTTP/3 on: Forbidden (default) or Allowed. The Service of such a Gateway has a TCP and a UDP port
+                  with one number. A load balancer that does not support this can stop serving both.
+                enum:
+                - Forbidden
+                - Allowed
+                nullable: true
+                type: string
               loadBalancerDelaySeconds:
                 description: |-
                   Longest time that the load balancers need to add or remove a target, in seconds, 1 to 600; default: 10. A new shard serves for this

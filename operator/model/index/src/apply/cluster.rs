@@ -30,6 +30,10 @@ impl Index {
         let Some((old, new)) = replace(&mut self.pools, key, new) else {
             return;
         };
+        let [before, after] = [&old, &new].map(|pool| pool.as_ref()?.http3_delay_secs());
+        if before != after {
+            dirty.merge(Dirty::all_but_routes(self));
+        }
         // The parameters of a Gateway override those of the pool.
         let with_parameters = self.links.gateways_by_config_map.values();
         dirty.gateways.extend(with_parameters.cloned());

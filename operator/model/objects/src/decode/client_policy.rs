@@ -5,7 +5,7 @@ use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
     AddedHeaders, AddressRange, CertificateDetail, ClientField, ClientIp, ClientLimits,
     ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
-    NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
+    Http3, NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
 use ipnet::IpNet;
 use serde_json::Value;
@@ -56,6 +56,7 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
         spec.alpn.map(ClientField::Alpn),
         spec.early_hints.as_deref().map(early_hints),
         spec.ingress_nginx.map(ingress_nginx),
+        spec.http3.map(http3),
     ];
 
     Ok(Object::ClientPolicy(ClientPolicy {
@@ -269,5 +270,12 @@ fn ingress_nginx(spec: crd::IngressNginx) -> ClientField {
             "Leaf" => CertificateDetail::Leaf,
             _ => CertificateDetail::Names,
         }),
+    })
+}
+
+fn http3(spec: crd::Http3) -> ClientField {
+    ClientField::Http3(Http3 {
+        advertised_port: spec.advertised_port.and_then(|port| port.try_into().ok()),
+        ..Http3::default()
     })
 }

@@ -25,6 +25,15 @@ pub struct ShardPool {
     pub spec: Value,
 }
 
+impl ShardPool {
+    /// If it allows HTTP/3: the time until its load balancers forward a new UDP port, seconds.
+    pub fn http3_delay_secs(&self) -> Option<u16> {
+        let default = api_pool::LOAD_BALANCER_DELAY.as_secs();
+        let seconds = self.spec["loadBalancerDelaySeconds"].as_u64();
+        (self.spec["http3"] == "Allowed").then(|| seconds.unwrap_or(default).clamp(1, 600) as u16)
+    }
+}
+
 /// CustomResourceDefinition of a Gateway API kind: the fields that its objects may have in this cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Crd {

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use api::Revision;
 use api::condition::{reasons, types};
+use api::{PortKey, Revision};
 use operator_translate::status::{Condition, ListenerStatus, condition, is_true};
 use serde_json::Value;
 
@@ -33,6 +33,12 @@ impl Listeners<'_> {
         port.unavailable.as_deref()
     }
 
+    /// The UDP port of a listener with HTTP/3.
+    fn http3_port(&self, listener: &ListenerStatus) -> Option<&ListenerFacts> {
+        let port = self.facts.ports.get(&PortKey::udp(listener.port.port));
+        port.filter(|_| listener.has_http3 && listener.servable)
+    }
+
     /// Number of valid listeners whose port cannot be bound.
     pub(super) fn unavailable_count(&self) -> usize {
         let listeners = self.statuses.iter();
@@ -55,6 +61,15 @@ impl Listeners<'_> {
                 let (type_, reason) = (types::ACCEPTED, reasons::PORT_UNAVAILABLE);
                 let accepted = Condition::no(type_, reason, message.to_owned(), self.generation);
                 replace(&mut status.conditions, accepted);
+            }
+            if let Some(message) = self
+                .http3_port(listener)
+                .and_then(|port| port.unavailable.clone())
+            {
+                let (type_, reason) = (types::HTTP3_OMITTED, reasons::PORT_UNAVAILABLE);
+                status
+                    .conditions
+                    .push(Condition::yes(type_, reason, message, self.generation));
             }
             status.conditions.push(self.programmed(listener));
             status
@@ -84,12 +99,18 @@ impl Listeners<'_> {
         }
         let port = listener.port;
         let public = self.port(listener).and_then(|facts| facts.public_port);
-        let message = match public.filter(|public| *public != port.port) {
+        let mut message = match public.filter(|public| *public != port.port) {
             Some(public) => format!(
                 "the listener is served on port {public}, because port {port} cannot be bound here"
             ),
             None => "the listener is served".to_owned(),
         };
+        if let Some(udp) = self
+            .http3_port(listener)
+            .and_then(|facts| facts.public_port)
+        {
+            message += &format!("; HTTP/3 is served on UDP port {udp}");
+        }
         self.is_programmed(message)
     }
 

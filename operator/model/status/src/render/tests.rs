@@ -136,6 +136,7 @@ fn gateway_with_a_listener() -> GatewayStatus {
             attached_routes: 0,
             conditions: Vec::new(),
             servable: true,
+            has_http3: false,
             port: PortKey::tcp(80),
         }],
         ..GatewayStatus::default()
@@ -222,6 +223,7 @@ fn statuses_are_valid_in_the_schemas_of_the_crds() {
                 attached_routes: 7,
                 conditions: vec![condition.clone()],
                 servable: false,
+                has_http3: false,
                 port: PortKey::tcp(80),
             }],
             ..GatewayStatus::default()
@@ -265,6 +267,7 @@ fn a_listener_set_is_programmed_with_its_gateway() {
         attached_routes: 0,
         conditions: Vec::from_iter(conflict.map(|of| Condition::yes(types::CONFLICTED, of, "", 1))),
         servable: conflict.is_none(),
+        has_http3: false,
         port: PortKey::tcp(80),
     };
     let of = |accepted: Condition, listener: ListenerStatus, facts: &GatewayFacts| {

@@ -76,7 +76,7 @@ impl ListenerGroup {
         let ports = self
             .entries
             .iter()
-            .map(|(_, listener)| Mark::Entry(listener.port_key()));
+            .flat_map(|(_, listener)| listener.bound_ports().map(Mark::Entry));
         let backends = self
             .backends
             .iter()

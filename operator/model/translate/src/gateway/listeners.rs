@@ -17,6 +17,7 @@ use super::filters::add_filters;
 use super::group::ListenerGroup;
 use super::{AttachableListener, OwnListeners};
 use crate::certificate::Certificates;
+use crate::client_policy::AddressRole;
 use crate::conflicts::{PortCount, conflicts};
 use crate::listener::{CertificateResolver, ListenerSource, ValidatedListener};
 use crate::overlap::overlaps;
@@ -120,21 +121,35 @@ impl Listeners {
         outcomes: &[(&ValidatedListener<'_>, Outcome)],
         siblings: &mut Siblings<'_>,
     ) {
-        let (group, is_member) = (
-            &mut self.group,
-            context.admission.generated_name().is_some(),
-        );
+        let group = &mut self.group;
         // Members need the ports of their front, also while its certificate is missing.
         let shares_address = context.admission.sharing.is_some();
         let mut entries = with_closed(outcomes, shares_address, siblings);
-        group.policy_effects = client_policy::apply(
+        let role = match context.admission.generated_name() {
+            Some(_) => AddressRole::Member,
+            None if shares_address => AddressRole::Front,
+            None => AddressRole::Alone,
+        };
+        let mut applied = client_policy::apply(
             context.view,
             context.settings,
             context.gateway,
-            is_member,
+            role,
             &mut entries,
             siblings,
         );
+        group.policy_effects = applied.effects;
+        for ((listener, _), status) in outcomes.iter().zip(&mut self.own.statuses) {
+            match applied.http3.remove(&listener.key()) {
+                Some(Err(problem)) => status.conditions.push(Condition::yes(
+                    types::HTTP3_OMITTED,
+                    problem.reason,
+                    problem.text,
+                    listener.source.generation,
+                )),
+                outcome => status.has_http3 = outcome.is_some(),
+            }
+        }
         remove_needless_closed(
             &mut entries,
             &group.waiting,
@@ -175,6 +190,7 @@ impl Listeners {
             conditions,
             servable: not_served.is_none(),
             port: spec.port_key(),
+            has_http3: false,
         });
         self.group.attachable.push(AttachableListener {
             key,

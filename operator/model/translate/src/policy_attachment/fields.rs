@@ -31,6 +31,8 @@ pub(crate) struct Effect {
     pub(crate) applied: BTreeSet<String>,
     /// Fields that lose on a listener, with the first winner. `None` if the port belongs to another object.
     pub(crate) overridden: BTreeMap<String, Option<ObjectKey>>,
+    /// Fields that a listener cannot serve, with the first reason.
+    refused: BTreeMap<&'static str, String>,
 }
 
 impl Effect {
@@ -44,8 +46,18 @@ impl Effect {
         }
     }
 
+    /// Call it after all calls of [`Effect::record`].
+    pub(crate) fn refuse(&mut self, field: &'static str, reason: &str) {
+        if self.applied.remove(field) {
+            self.refused.insert(field, reason.into());
+        }
+    }
+
     /// Adds the effect on further listeners.
     pub(crate) fn merge(&mut self, other: &Self) {
+        for (field, reason) in &other.refused {
+            self.refused.entry(field).or_insert_with(|| reason.clone());
+        }
         self.applied.extend(other.applied.iter().cloned());
         for (field, winner) in &other.overridden {
             self.overridden
@@ -72,7 +84,9 @@ impl Effect {
                 }
             }
         });
-        let overridden = Vec::from_iter(overridden).join("; ");
+        let refused = self.refused.iter();
+        let refused = refused.map(|(field, reason)| format!("a listener lacks {field}: {reason}"));
+        let overridden = Vec::from_iter(overridden.chain(refused)).join("; ");
         let type_ = types::PROGRAMMED;
         match (applied.is_empty(), overridden.is_empty()) {
             (false, true) => Condition::yes(
@@ -87,6 +101,9 @@ impl Effect {
                 format!("in effect: {applied}; {overridden}"),
                 generation,
             ),
+            (true, false) if self.overridden.is_empty() => {
+                Condition::no(type_, reasons::INVALID, overridden, generation)
+            }
             (true, false) => Condition::no(type_, reasons::OVERRIDDEN, overridden, generation),
             (true, true) => Condition::no(
                 type_,

@@ -21,7 +21,7 @@ spec:
     )
 }
 
-fn secret(name: &str) -> Event {
+pub(super) fn secret(name: &str) -> Event {
     let pair = rcgen::generate_simple_self_signed(vec!["web.test".to_owned()]).unwrap();
     let key = pair.signing_key.serialize_pem();
     let data = [("tls.crt", pair.cert.pem()), ("tls.key", key)];

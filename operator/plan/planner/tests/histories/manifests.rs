@@ -35,6 +35,10 @@ pub(crate) enum Manifest {
     IngressConfig {
         has_global_login: bool,
     },
+    /// The ClientPolicy of the shared address. It gives the Gateway of the Ingresses another port.
+    Http3 {
+        is_on: bool,
+    },
 }
 
 #[derive(Debug, Clone)]
@@ -231,6 +235,20 @@ impl Manifest {
                 });
                 object(Kind::Tenant, "", "team", json!({"spec": spec}))
             }
+            Self::Http3 { is_on } => {
+                let mut spec = match is_on {
+                    true => json!({"http3": {}}),
+                    false => json!({"disable": ["http3"]}),
+                };
+                spec["targetRefs"] =
+                    json!([{"group": GATEWAY_GROUP, "kind": "Gateway", "name": "shared"}]);
+                object(
+                    Kind::ClientPolicy,
+                    "shardway-system",
+                    "http3",
+                    json!({"spec": spec}),
+                )
+            }
             Self::IngressConfig { has_global_login } => {
                 let data = match has_global_login {
                     true => json!({"global-auth-url": "http://v2.team.svc.cluster.local/check"}),
@@ -415,6 +433,7 @@ pub(crate) fn any_manifest() -> impl Strategy<Value = Manifest> {
         1 => select(&["team", "stranger"][..]).prop_map(Manifest::Grant),
         2 => proptest::bool::weighted(0.8).prop_map(|is_staged| Manifest::Tenant { is_staged }),
         1 => any::<bool>().prop_map(|has_global_login| Manifest::IngressConfig { has_global_login }),
+        1 => proptest::bool::weighted(0.8).prop_map(|is_on| Manifest::Http3 { is_on }),
     ]
 }
 

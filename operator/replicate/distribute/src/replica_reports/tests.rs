@@ -71,6 +71,7 @@ fn a_new_relay_starts_with_the_state_of_all_shards() {
             revision: Revision(revision),
             entry: None,
             port_unavailable: true,
+            is_for_http3: false,
             message: "address in use".into(),
         })
     };

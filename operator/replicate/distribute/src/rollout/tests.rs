@@ -60,6 +60,7 @@ fn refuse(rollout: &mut Rollout, shard: u32, revision: u64, now: Duration) -> Ve
         revision: Revision(revision),
         entry: None,
         port_unavailable: true,
+        is_for_http3: false,
         message: "address in use".into(),
     };
     let mut effects = rollout.refused(refusal.clone(), now);

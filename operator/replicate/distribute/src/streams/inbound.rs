@@ -87,7 +87,12 @@ fn event(shard: ShardId, message: from_shard::Message) -> Result<Option<Event>, 
         }
         from_shard::Message::Refused(m) => Event::Refused(Refusal {
             shard,
-            port_unavailable: m.reason() == delivery::RefusedReason::PortUnavailable,
+            port_unavailable: matches!(
+                m.reason(),
+                delivery::RefusedReason::PortUnavailable
+                    | delivery::RefusedReason::Http3PortUnavailable
+            ),
+            is_for_http3: m.reason() == delivery::RefusedReason::Http3PortUnavailable,
             gateway: gateway_key(m.gateway)?,
             revision: Revision(m.revision),
             entry: decode("entry key", &m.entry).ok(),

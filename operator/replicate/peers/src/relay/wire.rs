@@ -44,6 +44,7 @@ pub(super) fn to_wire(sequence: u64, event: Event) -> RelayedEvent {
             revision: refusal.revision.0,
             entry: refusal.entry.map(|entry| encode(&entry).into()),
             port_unavailable: refusal.port_unavailable,
+            is_for_http3: refusal.is_for_http3,
             message: truncate(refusal.message),
         }),
         Event::Load(shard, load) => relayed_event::Event::Load(peer::Load {
@@ -93,6 +94,7 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
             // An invalid key is dropped: the refusal of the revision is still valid without it.
             entry: m.entry.and_then(|entry| decode("entry key", &entry).ok()),
             port_unavailable: m.port_unavailable,
+            is_for_http3: m.is_for_http3,
             message: m.message,
         }),
         relayed_event::Event::Load(m) => {
@@ -182,6 +184,7 @@ mod tests {
                     revision,
                     entry: refused.0,
                     port_unavailable: refused.1,
+                    is_for_http3: refused.1 && revision.0 % 2 == 0,
                     message: refused.2,
                 }),
             }

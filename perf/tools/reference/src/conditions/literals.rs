@@ -24,6 +24,8 @@ const SKIPPED: [&str; 4] = [
 const OTHER_WORDS: &[&str] = &[
     // The status of a condition, and the type and action of an Event.
     "True", "False", "Unknown", "Normal", "Warning", "Reconcile", "Scale",
+    // The values of `spec.http3`.
+    "Allowed", "Forbidden",
     // A curve, a scope of `extAuth.cache`, and the name of a schema.
     "Ed25519", "Host", "Size",
     // Headings in the help of the command line, and a propagation policy of Kubernetes.

@@ -56,6 +56,9 @@ pub(super) fn run(
             .into_iter()
             .try_for_each(vet)
     })?;
+    stages.run_if("lints of the client for HTTP/3", machine::go, || {
+        vet(crate::go::HTTP3)
+    })?;
     stages.run_if("observe", require_for_observe, || {
         workspace::run(xtask(&["observe", "--test"]))
     })?;

@@ -60,14 +60,16 @@ fn for_unit_tests() -> Variables {
             "oauth2-proxy",
         ),
     ];
-    variables(tools.map(|(counterpart, packages, program)| {
+    let from_conda = tools.map(|(counterpart, packages, program)| {
         let install = || {
             machine::conda()?;
             let bin = packages.install(&cache::tools());
             Ok(bin.map_err(|error| error.to_string())?.join(program))
         };
         (counterpart, install())
-    }))
+    });
+    let curl = (Counterpart::Http3Curl, setup::http3_curl(&cache::tools()));
+    variables(from_conda.into_iter().chain([curl]))
 }
 
 fn for_processes() -> Variables {

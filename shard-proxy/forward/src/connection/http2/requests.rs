@@ -1,4 +1,4 @@
-//! The requests of an HTTP/2 connection. They run in its task, and each has its own waker, so that only those with work are polled.
+//! The requests of an HTTP/2 or HTTP/3 connection. They run in its task, and each has its own waker, so that only those with work are polled.
 //!
 //! A round polls the woken requests between two transfers of frames. A turn is one poll of the task; a long round takes several.
 
@@ -24,7 +24,7 @@ const POLLS_MAX: usize = 32;
 const IDLE_SLOTS_MAX: usize = 16;
 
 /// Bound: the streams of the connection, and those that wait for the end of their request.
-pub(super) struct Requests<F> {
+pub(in crate::connection) struct Requests<F> {
     slots: Vec<Slot<F>>,
     free: Vec<usize>,
     /// The slots that are polled before the connection transfers frames again.
@@ -56,7 +56,7 @@ struct Signal {
 }
 
 impl<F: Future<Output = ()> + Unpin> Requests<F> {
-    pub(super) fn new() -> Self {
+    pub(in crate::connection) fn new() -> Self {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
@@ -66,7 +66,7 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     }
 
     /// Adds a request to this round. It is dropped when its stream is ended.
-    pub(super) fn start(&mut self, future: F, stream: ReusedRc<Stream>) {
+    pub(in crate::connection) fn start(&mut self, future: F, stream: ReusedRc<Stream>) {
         let index = self.free.pop().unwrap_or_else(|| {
             let signal = Arc::new(Signal {
                 slot: self.slots.len(),
@@ -88,19 +88,23 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     }
 
     /// Whether the last [`Requests::poll`] has ended its turn early. The frames of a round leave in one write, so they wait for the rest.
-    pub(super) fn is_in_round(&self) -> bool {
+    pub(in crate::connection) fn is_in_round(&self) -> bool {
         !self.round.is_empty()
     }
 
     /// Adds the woken requests to this round.
-    pub(super) fn begin_round(&mut self) {
+    pub(in crate::connection) fn begin_round(&mut self) {
         let mut woken = lock(&self.woken);
         woken.connection = None;
         self.round.append(&mut woken.slots);
     }
 
     /// Polls the requests of this round. Ready if the connection has no request.
-    pub(super) fn poll(&mut self, cx: &Context<'_>, mixed: &OnceCell<Box<MixedTask>>) -> Poll<()> {
+    pub(in crate::connection) fn poll(
+        &mut self,
+        cx: &Context<'_>,
+        mixed: &OnceCell<Box<MixedTask>>,
+    ) -> Poll<()> {
         let busy = scheduler::current_if_busy();
         let turn_end = (busy.is_some() && self.round.len() > 1).then(|| Instant::now() + TURN_MAX);
         for _ in 0..POLLS_MAX {

@@ -1,4 +1,4 @@
-//! One request of an HTTP/2 client.
+//! One request of a client of HTTP/2 or HTTP/3.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -15,8 +15,8 @@ use shard_proxy_table::head::request::Parts;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::http1::{Length, has_body};
-use crate::http2::{BodySender, Reason, ReceivedBody, Receiver, Request, Sender};
-use crate::request_body::RequestBody;
+use crate::http2::{BodySender, Reason, Request, SendHalf};
+use crate::request_body::{RequestBody, StreamBody};
 use crate::respond::date;
 use crate::response_body::ResponseBody;
 use crate::reuse::{FreeList, ReusedFuture, ReusedRc};
@@ -30,26 +30,32 @@ const LINGER: Duration = Duration::from_secs(1);
 
 thread_local! {
     static REQUESTS: FreeList = const { FreeList::new() };
+    static HTTP3_REQUESTS: FreeList = const { FreeList::new() };
 }
 
 /// Returns the future of a request, and its stream.
-pub(super) fn begin(
+pub(in crate::connection) fn begin<S: SendHalf + 'static>(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
     request: Request,
-    sender: Sender,
-    receiver: Option<Receiver>,
-) -> (impl Future<Output = ()> + Unpin + use<>, ReusedRc<Stream>) {
+    sender: S,
+    body: Option<StreamBody>,
+) -> (impl Future<Output = ()> + Unpin + use<S>, ReusedRc<Stream>) {
     let mut parts = request.parts;
     let connection = connection.for_request(&parts);
     let body = match request.refusal {
         Some(cause) => Err(cause),
-        None => prepare(&connection, &mut parts, request.length, receiver),
+        None => prepare(&connection, &mut parts, request.length, body),
     };
     let open = streams.begin();
     let stream = open.stream();
     let serving = || serve(connection, open, parts, body, sender);
-    (ReusedFuture::new(&REQUESTS, serving), stream)
+    // The futures of the two versions have different sizes.
+    let free = match streams.are_of_quic {
+        true => &HTTP3_REQUESTS,
+        false => &REQUESTS,
+    };
+    (ReusedFuture::new(free, serving), stream)
 }
 
 /// Gives the head the form and the limits that it has in HTTP/1.1.
@@ -57,20 +63,18 @@ fn prepare(
     connection: &Connection,
     parts: &mut Parts,
     length: Option<u64>,
-    receiver: Option<Receiver>,
+    body: Option<StreamBody>,
 ) -> Result<RequestBody, Cause> {
     let target = parts.uri.path_and_query();
     let target_bytes = target.map_or(0, |target| target.as_str().len());
     if target_bytes + headers::from_http2(&mut parts.headers) > connection.config.head_bytes_max {
         return Err(Cause::HeadTooLarge);
     }
-    let Some(receiver) = receiver.filter(|receiver| !receiver.is_read()) else {
+    let Some(body) = body else {
         return Ok(RequestBody::Empty);
     };
-    let body = ReceivedBody::new(receiver, length);
-    body.count_in(&connection.state.held_bytes);
     let length = length.map_or(Length::Chunked, Length::Known);
-    Ok(RequestBody::http2(
+    Ok(RequestBody::of_stream(
         body,
         length,
         &parts.headers,
@@ -83,7 +87,7 @@ async fn serve(
     open: OpenStream,
     parts: Parts,
     body: Result<RequestBody, Cause>,
-    sender: Sender,
+    sender: impl SendHalf,
 ) {
     let body = {
         let mut handling = pin!(request::handle(connection, parts, body));
@@ -103,16 +107,24 @@ async fn serve(
         let Some(response) = response else { return };
         send_head(&sender, &open, response)
     };
-    if let Some(mut body) = body {
+    {
+        let mut body = body;
+        // In HTTP/3, a head can wait for the client's window too.
         let sent = poll_fn(|cx| {
-            ready!(body.poll(cx, &sender));
+            if sender.has_waited_for_others() {
+                open.stream().restart_wait();
+            }
+            if let Some(body) = &mut body {
+                ready!(body.poll(cx, &sender));
+            }
             let sent = sender.poll_sent(cx);
             if sent.is_pending() {
                 open.stream().end_waits();
             }
             sent
         });
-        if sent.await.is_err() || body.has_piece() {
+        let is_lost = sent.await.is_err();
+        if let Some(body) = body.as_mut().filter(|body| is_lost || body.has_piece()) {
             body.body().fail(Cause::DownstreamClosed);
         }
     }
@@ -125,7 +137,7 @@ async fn serve(
 
 /// Sends the head of a response. Returns its body, if one follows.
 fn send_head(
-    sender: &Sender,
+    sender: &impl SendHalf,
     open: &OpenStream,
     response: Response<ResponseBody>,
 ) -> Option<BodySender<ResponseBody>> {

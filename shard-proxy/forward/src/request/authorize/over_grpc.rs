@@ -112,11 +112,7 @@ fn http_attributes(question: &Question<'_>) -> HttpRequest {
             Length::Known(bytes) => bytes as i64,
             _ => -1,
         },
-        protocol: if question.connection.is_http2() {
-            "HTTP/2".into()
-        } else {
-            format!("{:?}", parts.version)
-        },
+        protocol: question.connection.protocol_name(parts).into(),
         raw_body: if body == question.body {
             Vec::new()
         } else {

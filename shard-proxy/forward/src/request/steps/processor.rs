@@ -6,7 +6,6 @@ use std::time::Duration;
 use api::path::has_hidden_dots;
 use api_snapshot::config::ProcessedBody;
 use bytes::Bytes;
-use http::Version;
 use http::header::HOST;
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::Processor;
@@ -107,11 +106,7 @@ impl Passage<'_> {
         let pseudo_headers = self.pseudo_headers();
         let context = RequestContext {
             client: self.client,
-            protocol: match self.parts.version {
-                _ if connection.is_http2() => "HTTP/2",
-                Version::HTTP_10 => "HTTP/1.0",
-                _ => "HTTP/1.1",
-            },
+            protocol: connection.protocol_name(self.parts),
             route: chain.route(),
             tenant: &connection.queue.tenant.label,
             gateway: &connection.gateway.label,

@@ -69,7 +69,7 @@ impl TranslatedGateway {
             .group
             .entries
             .iter()
-            .map(|(_, listener)| listener.port_key());
+            .flat_map(|(_, listener)| listener.bound_ports());
         own.chain(of_sets).collect()
     }
 
