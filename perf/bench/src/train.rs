@@ -6,6 +6,7 @@
 
 mod backend;
 mod client;
+mod http3;
 mod mix;
 mod site;
 
@@ -48,7 +49,9 @@ pub(crate) fn train(options: Options) -> anyhow::Result<()> {
         ..Settings::default()
     };
     let (mut system, clients) = site::start(backends, settings)?;
-    runtime.block_on(send_all(Arc::new(clients.site)))?;
+    let site = Arc::new(clients.site);
+    runtime.block_on(send_all(Arc::clone(&site)))?;
+    runtime.block_on(send_over_quic(&site))?;
     runtime.block_on(send_to_small_tenants(clients.small_tenants))?;
     system.stop_all()
 }
@@ -86,6 +89,20 @@ async fn send_all(client: Arc<Client>) -> anyhow::Result<()> {
         for _ in 0..7 {
             clients.spawn(grpc_calls(connection.clone(), port));
         }
+    }
+    clients.join_all().await.into_iter().collect()
+}
+
+async fn send_over_quic(client: &Client) -> anyhow::Result<()> {
+    let mut clients = Clients::new();
+    for streams in [1, 3, 6, 10] {
+        let connection = client.http3().await?;
+        for stream in 0..streams {
+            clients.spawn(connection.clone().fetch(stream..stream + 1000));
+        }
+    }
+    for number in 0..300 {
+        client.http3().await?.fetch(number..number + 1).await?;
     }
     clients.join_all().await.into_iter().collect()
 }

@@ -17,6 +17,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use super::http3::Http3;
 use super::mix::{HOSTS, Sample, nth_request};
 use crate::calls;
 use crate::certificate::Certificate;
@@ -78,6 +79,10 @@ impl Client {
         calls::connect(self.connect(port, "h2").await?).await
     }
 
+    pub(super) async fn http3(&self) -> anyhow::Result<Http3> {
+        Http3::connect(self.https, self.tls.clone()).await
+    }
+
     async fn connect(&self, port: Port, protocol: &str) -> anyhow::Result<Box<dyn Stream>> {
         let address = match port {
             Port::Plain => self.http,
@@ -136,7 +141,7 @@ pub(super) async fn fetch_with_http2(
     Ok(())
 }
 
-fn check(sample: &Sample, status: StatusCode) -> anyhow::Result<()> {
+pub(super) fn check(sample: &Sample, status: StatusCode) -> anyhow::Result<()> {
     let expected = sample.status;
     ensure!(
         status == expected,

@@ -8,7 +8,8 @@ use super::client::Client;
 use super::mix::HOSTS;
 use crate::certificate::Certificate;
 use crate::manifests::{
-    GATEWAY_API_VERSION, LARGE_BUDGET, catch_all, gateway_spec, object, route, service, tenant,
+    GATEWAY_API_VERSION, LARGE_BUDGET, catch_all, gateway_spec, object, policy, route, service,
+    tenant,
 };
 use crate::system::{Expected, Settings, System};
 
@@ -57,6 +58,7 @@ pub(super) fn start(
     let mut manifests = tenant(NAMESPACE, LARGE_BUDGET)
         + &object(GATEWAY_API_VERSION, "Gateway", NAMESPACE, "web", &gateway)
         + &object(GATEWAY_API_VERSION, "GRPCRoute", NAMESPACE, "stock", &calls)
+        + &policy("ClientPolicy", NAMESPACE, "web", "http3: {}")
         + &certificate.secret(NAMESPACE, "web")?;
     for (name, endpoint) in [("b", web), ("c", web), ("stock", grpc)] {
         manifests += &service(NAMESPACE, name, &endpoint.to_string());
