@@ -160,7 +160,9 @@ const fn uncompared_part(kind: Kind) -> Option<&'static str> {
         Kind::BackendPolicy | Kind::BackendTrafficPolicy => {
             Some("balancing, health checks and limits of backends")
         }
-        Kind::ClientPolicy => Some("trusted proxies, limits of connections and versions of TLS"),
+        Kind::ClientPolicy => {
+            Some("trusted proxies, limits of connections, and versions of TLS and HTTP")
+        }
         Kind::Tenant => {
             Some("budgets, placement, rollouts, and the names that wildcards of other tenants get")
         }
