@@ -5,6 +5,7 @@ mod guests;
 mod members;
 mod open_connections;
 mod seat;
+mod unproven;
 
 use std::cell::{Cell, OnceCell};
 use std::net::SocketAddr;
@@ -25,7 +26,6 @@ use crate::gateway::Gateway;
 use crate::log_pause::LogPause;
 use crate::memory::Pressure;
 use crate::policy::{PolicyState, VerifiedCache};
-use crate::quic::Unproven;
 use crate::quota::Quota;
 use crate::scheduler::Scheduler;
 use crate::shares::{Shares, Tenant};
@@ -40,6 +40,7 @@ pub(crate) use self::open_connections::{
     ConnectionState, OpenConnection, OpenConnections, client_network,
 };
 pub(crate) use self::seat::NoSeat;
+use self::unproven::Unproven;
 
 /// Requests of a worker that can wait before a retry at the same time.
 const RETRY_WAITS_MAX: usize = 1024;

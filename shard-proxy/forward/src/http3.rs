@@ -9,18 +9,15 @@
 //!
 //! The shard announces no dynamic table for QPACK, and omits server push, 0-RTT, extended CONNECT and datagrams.
 
-mod body;
-mod driver;
+mod congestion;
 mod frame;
 mod request_stream;
-mod sender;
 mod session;
 mod uni_stream;
 
-pub(crate) use self::body::ReceivedBody;
-pub(crate) use self::driver::Driver;
+pub(crate) use self::congestion::Congestion;
 pub(crate) use self::frame::Code;
-pub(crate) use self::session::{Ended, Limits, Link};
+pub(crate) use self::session::{Ended, Limits, Link, ReceivedBody, Session};
 
 /// Reads the bytes as a request stream and as a unidirectional stream. The result must not depend on how packets divide them.
 pub(crate) fn fuzz(bytes: &[u8]) {

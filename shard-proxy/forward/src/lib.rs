@@ -67,6 +67,7 @@ mod policy;
 mod policy_events;
 mod processor;
 mod quic;
+mod quic_events;
 mod quota;
 mod receive;
 mod record;

@@ -227,7 +227,10 @@ impl Source for PlaneMetrics {
                 count,
             );
         }
-        for (at, event) in crate::quic::QuicEvent::LABELS.into_iter().enumerate() {
+        for (at, event) in crate::quic_events::QuicEvent::LABELS
+            .into_iter()
+            .enumerate()
+        {
             sink.counter(
                 names::QUIC_EVENTS,
                 &[("event", event)],

@@ -11,7 +11,7 @@
 //! - A connection stays with its client's address and port: packets are never passed to another worker or shard.
 
 mod admission;
-mod events;
+mod driver;
 mod tls;
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -19,6 +19,7 @@ use std::collections::VecDeque;
 use std::io::{self, IoSliceMut};
 use std::net::UdpSocket;
 use std::os::fd::{AsRawFd, RawFd};
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -37,20 +38,20 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::sync::Notify;
 
-pub(crate) use self::admission::{Admitted, Unproven};
-pub(crate) use self::events::QuicEvent;
+pub(crate) use self::admission::Admitted;
+pub(crate) use self::driver::Driver;
 pub(crate) use self::tls::{Chooser, Refusal, choosing};
-use crate::context::{CloseMode, Phase, Socket, SocketSpec, Worker};
+use crate::context::{Client, OpenConnection, Phase, Socket, SocketSpec, Worker};
 use crate::http3::{Code, Link};
-use crate::listening::end_connections;
+use crate::quic_events::QuicEvent;
 use crate::shares::{MIXED_TENANT, Tenant};
 
 /// What a client can send on one connection before the shard has forwarded it. The 128 streams of HTTP/2 start with as much.
-pub(crate) const RECEIVE_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
+const RECEIVE_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 /// The window of one upload. With a round trip of 80 ms, it permits 100 Mbit/s.
-pub(crate) const STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
+const STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 /// The three unidirectional streams that HTTP/3 needs, and some that clients open to keep servers tolerant.
-pub(crate) const UNI_STREAMS_MAX: u32 = 8;
+const UNI_STREAMS_MAX: u32 = 8;
 
 /// quinn announces a smaller limit, but does not enforce it.
 const DATAGRAM_BYTES_MAX: usize = 1500;
@@ -67,7 +68,7 @@ const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 const EARLY_BYTES_MAX: u64 = 16 * 1024;
 /// Time between two checks whether a stopped port can close.
 const CLOSE_CHECK: Duration = Duration::from_millis(50);
-/// Short, because a client that has missed the close needs the stateless reset.
+/// Time in which the packets of a closed connection get no answer. Short, because a client that has missed the close needs the stateless reset.
 const CLOSING_PERIOD: Duration = Duration::from_millis(250);
 /// With more connections in their closing period, that of the oldest ends early.
 const CLOSING_MAX: usize = 64;
@@ -76,13 +77,15 @@ thread_local! {
     static INPUT: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
+/// Returns the task of a new connection.
+pub(crate) type Serve = fn(OpenConnection, Client, Admitted) -> Pin<Box<dyn Future<Output = ()>>>;
+
 /// The sockets of all workers at one address.
 #[derive(Debug)]
 pub(crate) struct SocketGroup {
     sockets: Vec<UdpSocket>,
     connections: AtomicUsize,
-    /// Those that began before the port was stopped.
-    earlier_connections: AtomicUsize,
+    connections_before_stop: AtomicUsize,
 }
 
 impl SocketGroup {
@@ -94,7 +97,7 @@ impl SocketGroup {
         Arc::new(Self {
             sockets: sockets.into_iter().map(UdpSocket::from).collect(),
             connections: AtomicUsize::new(0),
-            earlier_connections: AtomicUsize::new(0),
+            connections_before_stop: AtomicUsize::new(0),
         })
     }
 }
@@ -111,6 +114,7 @@ impl AsRawFd for OwnSocket {
 /// The socket of one worker, with its connections.
 pub(crate) struct QuicPort {
     worker: Rc<Worker>,
+    serve: Serve,
     /// For new connections.
     socket: RefCell<Rc<Socket>>,
     group: Arc<SocketGroup>,
@@ -138,6 +142,7 @@ impl QuicPort {
         worker: &Rc<Worker>,
         group: Arc<SocketGroup>,
         spec: SocketSpec,
+        serve: Serve,
     ) -> io::Result<Rc<Self>> {
         let tls = tls::ByServerName::new().ok_or(io::ErrorKind::Unsupported)?;
         let mut settings = ServerConfig::with_crypto(tls);
@@ -158,6 +163,7 @@ impl QuicPort {
         );
         let port = Rc::new(Self {
             worker: Rc::clone(worker),
+            serve,
             socket: RefCell::new(Socket::new(spec)),
             readiness: AsyncFd::with_interest(
                 OwnSocket(Arc::clone(&group), worker.index),
@@ -182,10 +188,9 @@ impl QuicPort {
         Rc::clone(&self.socket.borrow())
     }
 
-    /// Drains the connections. Then the socket closes.
+    /// The socket closes when its connections have ended.
     pub(crate) fn stop(&self) {
         self.is_stopped.set(true);
-        end_connections(&self.socket(), CloseMode::Drain);
         self.changed.notify_one();
     }
 
@@ -218,12 +223,12 @@ impl QuicPort {
         }
     }
 
-    /// Whether a stopped port still takes connections. A client that reconnects from the same UDP port reaches this shard again, as long as its
-    /// socket or its pod exists. Such late connections do not count, or a busy client would keep both forever.
+    /// Whether connections from before the stop remain. Until then, the port admits new ones too. A client that reconnects from the same UDP port reaches this shard again,
+    /// as long as its socket or its pod exists. Such late connections do not count, or a busy client would keep both forever.
     fn must_stay_open(&self) -> bool {
         let is_draining = self.worker.phase.get() != Phase::Serving;
         !self.socket.borrow().has_reached(Phase::Removed)
-            && (self.group.earlier_connections.load(Relaxed) > 0
+            && (self.group.connections_before_stop.load(Relaxed) > 0
                 || is_draining && self.worker.shares.has_earlier_connections())
     }
 
@@ -292,7 +297,7 @@ impl QuicPort {
                 Err(error) => return error.kind() != io::ErrorKind::WouldBlock,
             };
             let now = Instant::now();
-            self.forget_closed(now);
+            self.end_closing_periods(now);
             for (message, buffer) in messages.iter().zip(&buffers).take(count) {
                 for datagram in buffer[..message.len].chunks(message.stride.max(1)) {
                     self.dispatch(message, datagram, now);
@@ -335,12 +340,12 @@ impl QuicPort {
         }
     }
 
-    pub(crate) fn add(&self, handle: ConnectionHandle, link: Rc<Link>) {
+    fn add(&self, handle: ConnectionHandle, link: Rc<Link>) {
         self.connections.borrow_mut().insert(handle, link);
     }
 
     /// Issues or retires the IDs of a connection, or forgets it.
-    pub(crate) fn handle_event(
+    fn handle_event(
         &self,
         handle: ConnectionHandle,
         event: EndpointEvent,
@@ -351,17 +356,17 @@ impl QuicPort {
         self.endpoint.borrow_mut().handle_event(handle, event)
     }
 
-    /// Begins the closing period (RFC 9000 section 10.2). A stateless reset right after the close would hide its code from the client.
-    pub(crate) fn remove(&self, handle: ConnectionHandle) {
+    /// RFC 9000 section 10.2. A stateless reset right after the close would hide its code from the client.
+    fn begin_closing_period(&self, handle: ConnectionHandle) {
         let now = Instant::now();
         self.connections.borrow_mut().remove(&handle);
         self.closing
             .borrow_mut()
             .push_back((now + CLOSING_PERIOD, handle));
-        self.forget_closed(now);
+        self.end_closing_periods(now);
     }
 
-    fn forget_closed(&self, now: Instant) {
+    fn end_closing_periods(&self, now: Instant) {
         let mut closing = self.closing.borrow_mut();
         while let Some(&(end, handle)) = closing.front()
             && (end <= now || closing.len() > CLOSING_MAX)
@@ -371,12 +376,12 @@ impl QuicPort {
         }
     }
 
-    pub(crate) fn segments_max(&self) -> usize {
+    fn segments_max(&self) -> usize {
         self.udp.max_gso_segments().min(SEGMENTS_MAX)
     }
 
     /// Returns false if the buffer of the socket is full. Any other failure is a lost packet, which QUIC repairs.
-    pub(crate) fn send(&self, transmit: &Transmit, output: &[u8]) -> bool {
+    fn send(&self, transmit: &Transmit, output: &[u8]) -> bool {
         let transmit = quinn_udp::Transmit {
             destination: transmit.destination,
             ecn: transmit

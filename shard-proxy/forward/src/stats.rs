@@ -18,7 +18,7 @@ pub(crate) struct WorkerStats {
     pub(crate) requests_ended: AtomicU64,
     pub(crate) failures: ByCause,
     pub(crate) connection_failures: [AtomicU64; ConnectionCause::ALL.len()],
-    pub(crate) quic_events: [AtomicU64; crate::quic::QuicEvent::LABELS.len()],
+    pub(crate) quic_events: [AtomicU64; crate::quic_events::QuicEvent::LABELS.len()],
     pub(crate) durations: Durations,
     /// Only a report competes with the worker for this lock.
     pub(crate) responses: parking_lot::Mutex<crate::responses::ResponseCounters>,

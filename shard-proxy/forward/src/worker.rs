@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::LocalSet;
 
 use crate::acceptor::Acceptor;
+use crate::connection;
 use crate::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::datagrams::UdpListening;
 use crate::listening::{Listening, end_connections};
@@ -194,7 +195,9 @@ impl Served {
                 Some(port) if port.resume(&group, &spec) => Self::Quic(port),
                 _ => {
                     let address = spec.address;
-                    let port = QuicPort::start(worker, group, spec)?;
+                    let port = QuicPort::start(worker, group, spec, |open, client, admitted| {
+                        Box::pin(connection::serve_quic(open, client, admitted))
+                    })?;
                     quic_ports.insert(address, Rc::downgrade(&port));
                     Self::Quic(port)
                 }
@@ -222,7 +225,10 @@ impl Served {
         match self {
             Self::Tcp(listening) => listening.stop(worker).await,
             Self::Udp(datagrams) => datagrams.stop(),
-            Self::Quic(port) => port.stop(),
+            Self::Quic(port) => {
+                port.stop();
+                end_connections(&port.socket(), CloseMode::Drain);
+            }
         }
     }
 }

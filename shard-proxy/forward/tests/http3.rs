@@ -296,6 +296,38 @@ fn bodies_are_whole_over_a_link_with_delay_and_loss_also_at_the_end_of_the_shard
 }
 
 #[test]
+fn a_client_learns_of_a_close_although_its_download_fills_the_link() {
+    with_links(|| {
+        let link = Link::new(Shape {
+            round_trip: Duration::from_millis(80),
+            rate: 1,
+            loss: 0,
+        })
+        .unwrap();
+        let site = Site::with(|config| {
+            config.target_address = link.server().into();
+            config.removed_grace = Duration::ZERO;
+        });
+        block_on(async {
+            let address = link.to(site.shard.address.port());
+            let client = Client::connect(&site.endpoint(), address, "a.test")
+                .await
+                .unwrap();
+            let mut download = client.begin("GET", "/4000000").await.unwrap();
+            download.finish().await.unwrap();
+            soon(download.recv_response()).await.unwrap();
+            soon(download.recv_data()).await.unwrap();
+            site.shard.plane.remove(&site.shard.gateway).await;
+            let end = soon(client.quic.closed()).await;
+            assert!(
+                matches!(end, quinn::ConnectionError::ApplicationClosed(_)),
+                "{end:?}"
+            );
+        });
+    });
+}
+
+#[test]
 fn streams_that_share_a_slow_link_do_not_count_as_stalled() {
     with_links(|| {
         let link = Link::new(Shape {

@@ -130,7 +130,7 @@ fn a_lost_restriction_closes_its_targets() {
         assert!(refusal["strategy"] == "Additive" && refusal["clientIPs"]["deny"][0] == "0.0.0.0/0" && refusal["targetRefs"][0]["name"] == "web", "{fields}");
     }
     let harmless = convert(&[("ClientTrafficPolicy", GATEWAY, "healthCheck: {path: /up}, tcpKeepalive: {}")]);
-    assert_eq!((lost(&harmless), spec(&harmless, "SecurityPolicy", "p0-refused")), (vec!["healthCheck.path"], Value::Null));
+    assert_eq!((lost(&harmless), spec(&harmless, "SecurityPolicy", "p0-refused")), (vec!["healthCheck"], Value::Null));
 }
 
 #[test]

@@ -4,9 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
 
-use anyhow::ensure;
 use bytes::Bytes;
-use http::StatusCode;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -114,7 +112,7 @@ impl Http1 {
         let request = head.body(Full::from(vec![b'b'; sample.body_bytes]))?;
         self.0.ready().await?;
         let response = self.0.send_request(request).await?;
-        check(sample, response.status())?;
+        sample.check(response.status())?;
         response.into_body().collect().await?;
         Ok(())
     }
@@ -133,19 +131,10 @@ pub(super) async fn fetch_with_http2(
             upload.send_data(vec![b'b'; sample.body_bytes].into(), true)?;
         }
         let (head, mut body) = response.await?.into_parts();
-        check(sample, head.status)?;
+        sample.check(head.status)?;
         while let Some(data) = body.data().await.transpose()? {
             body.flow_control().release_capacity(data.len())?;
         }
     }
-    Ok(())
-}
-
-pub(super) fn check(sample: &Sample, status: StatusCode) -> anyhow::Result<()> {
-    let expected = sample.status;
-    ensure!(
-        status == expected,
-        "a request got {status} instead of {expected}"
-    );
     Ok(())
 }

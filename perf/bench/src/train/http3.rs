@@ -7,7 +7,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use quinn::crypto::rustls::QuicClientConfig;
 
-use super::client::check;
 use super::mix::{HOSTS, nth_request};
 
 /// A connection. It closes when its last clone is dropped.
@@ -39,7 +38,7 @@ impl Http3 {
                     .await?;
             }
             stream.finish().await?;
-            check(sample, stream.recv_response().await?.status())?;
+            sample.check(stream.recv_response().await?.status())?;
             while stream.recv_data().await?.is_some() {}
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! The requests of the training.
 
+use anyhow::ensure;
 use http::{Request, StatusCode, request};
 
 /// What a client sends, and the status that it expects.
@@ -9,7 +10,7 @@ pub(super) struct Sample {
     target: &'static str,
     headers: &'static [(&'static str, &'static str)],
     pub(super) body_bytes: usize,
-    pub(super) status: StatusCode,
+    status: StatusCode,
 }
 
 const FIREFOX: &[(&str, &str)] = &[
@@ -94,6 +95,15 @@ pub(super) fn nth_request(number: usize) -> (&'static Sample, &'static str) {
 }
 
 impl Sample {
+    pub(super) fn check(&self, status: StatusCode) -> anyhow::Result<()> {
+        let expected = self.status;
+        ensure!(
+            status == expected,
+            "a request got {status} instead of {expected}"
+        );
+        Ok(())
+    }
+
     /// `origin` is empty for HTTP/1.1.
     pub(super) fn head(&self, origin: &str) -> request::Builder {
         let target = format!("{origin}{}", self.target);

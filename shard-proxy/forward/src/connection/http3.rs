@@ -15,8 +15,8 @@ use super::http2::{Requests, stream};
 use super::{Selected, keep_certificates, phase_lasts, port_policy, report, select_listener};
 use crate::cause::{ConnectionCause, ConnectionFailure};
 use crate::context::{Client, Connection, OpenConnection, Phase, Protocol};
-use crate::http3::{Code, Driver, Ended, Limits, Link};
-use crate::quic::{self, Admitted, Chooser, Refusal};
+use crate::http3::{Code, Ended, Limits, Link};
+use crate::quic::{self, Admitted, Chooser, Driver, Refusal};
 use crate::request_body::StreamBody;
 use crate::scheduler::MixedTask;
 use crate::sli::Fault;
@@ -217,6 +217,7 @@ async fn serve_requests(
             if let Err(ended) = for_streams(mixed, || driver.receive()) {
                 return Poll::Ready(ended);
             }
+            // Again, for the requests that the datagrams have woken.
             requests.begin_round();
             while let Some((request, sender, body)) = link.accept() {
                 let body = body.map(|body| StreamBody::Http3(Box::new(body)));

@@ -1,6 +1,8 @@
 //! The streams of one connection: it turns quinn's events into requests, and wakes the requests that wait.
 
+mod body;
 mod heads;
+mod sender;
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::VecDeque;
@@ -12,10 +14,10 @@ use bytes::Bytes;
 use foldhash::HashMap;
 use quinn_proto::{ConnectionError, ConnectionEvent, Dir, Event, ReadError, StreamEvent, StreamId};
 
+pub(crate) use self::body::ReceivedBody;
 use self::heads::{Accepted, PendingHead};
-use super::body::ReceivedBody;
+use self::sender::Sender;
 use super::frame::{self, Code};
-use super::sender::Sender;
 use super::uni_stream::{self, SeenTypes, UniReader};
 use crate::http2::Request;
 
@@ -46,18 +48,18 @@ pub(crate) enum Ended {
 pub(crate) struct Link {
     session: RefCell<Session>,
     /// With their sizes.
-    pub(super) datagrams: RefCell<VecDeque<(ConnectionEvent, usize)>>,
+    pub(crate) datagrams: RefCell<VecDeque<(ConnectionEvent, usize)>>,
     /// Set while the driver waits.
-    pub(super) driver: Cell<Option<Waker>>,
+    pub(crate) driver_waker: Cell<Option<Waker>>,
 }
 
-pub(super) struct Session {
-    pub(super) quic: quinn_proto::Connection,
+pub(crate) struct Session {
+    pub(crate) quic: quinn_proto::Connection,
     pub(super) limits: Limits,
-    pub(super) ended: Option<Ended>,
-    pub(super) is_connected: bool,
+    pub(crate) ended: Option<Ended>,
+    pub(crate) is_connected: bool,
     /// The streams that have a [`Sender`].
-    pub(super) requests: HashMap<StreamId, Waiting>,
+    pub(super) requests: HashMap<StreamId, RequestState>,
     /// Bound: `streams_max`, together with `accepted` and `requests`.
     heads: Vec<PendingHead>,
     accepted: VecDeque<Accepted>,
@@ -77,17 +79,17 @@ pub(super) struct Session {
     /// All bytes that quinn has taken for responses.
     pub(super) written_bytes: u64,
     /// Estimates of the bytes in quinn's buffers, which it does not tell.
-    pub(super) unread_bytes: usize,
-    pub(super) unacknowledged_bytes: usize,
+    pub(crate) unread_bytes: usize,
+    pub(crate) unacknowledged_bytes: usize,
     /// Responses that quinn has whole, and whose end the client has not acknowledged.
     pub(super) undelivered: usize,
     /// Whether the client has acknowledged the end of a response since the driver has last looked.
-    pub(super) has_delivered: bool,
+    pub(crate) has_delivered: bool,
 }
 
-/// Who waits for a stream.
+/// What the two halves of a stream share.
 #[derive(Default)]
-pub(super) struct Waiting {
+pub(super) struct RequestState {
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
     /// Whether its [`ReceivedBody`] exists and has not ended.
@@ -103,7 +105,7 @@ pub(super) struct Waiting {
 }
 
 impl Link {
-    pub(super) fn new(quic: quinn_proto::Connection, limits: Limits) -> Rc<Self> {
+    pub(crate) fn new(quic: quinn_proto::Connection, limits: Limits) -> Rc<Self> {
         let mut control_output = Vec::new();
         frame::write_integer(&mut control_output, uni_stream::CONTROL);
         let settings = [FIELD_SECTION_SIZE, limits.section_bytes_max as u64];
@@ -132,7 +134,7 @@ impl Link {
                 has_delivered: false,
             }),
             datagrams: RefCell::default(),
-            driver: Cell::default(),
+            driver_waker: Cell::default(),
         })
     }
 
@@ -148,7 +150,7 @@ impl Link {
     }
 
     pub(crate) fn wake_driver(&self) {
-        if let Some(driver) = self.driver.take() {
+        if let Some(driver) = self.driver_waker.take() {
             driver.wake();
         }
     }
@@ -157,17 +159,17 @@ impl Link {
     pub(crate) fn accept(self: &Rc<Self>) -> Option<(Request, Sender, Option<ReceivedBody>)> {
         let mut session = self.session();
         let Accepted { id, request, body } = session.accepted.pop_front()?;
-        let waiting = Waiting {
+        let waiting = RequestState {
             is_receiving: body.is_some(),
             is_aborted: session.quic.send_stream(id).stopped() != Ok(None),
-            ..Waiting::default()
+            ..RequestState::default()
         };
         session.requests.insert(id, waiting);
         let body = body.map(|reader| ReceivedBody::new(Rc::clone(self), reader, request.length));
         Some((request, Sender::new(Rc::clone(self), id), body))
     }
 
-    /// With an earlier GOAWAY, a client that reaches this shard again would reconnect without end.
+    /// A GOAWAY before the first request would make a client that returns to this shard reconnect forever.
     pub(crate) fn send_goaway_after_first_request(&self) {
         self.session().is_shutting_down = true;
         if self.session().opened > 0 {
@@ -213,7 +215,7 @@ impl Link {
         identity.downcast().ok().map(|chain| *chain)
     }
 
-    pub(super) fn session(&self) -> RefMut<'_, Session> {
+    pub(crate) fn session(&self) -> RefMut<'_, Session> {
         self.session.borrow_mut()
     }
 }
@@ -231,14 +233,20 @@ impl Session {
         }
     }
 
+    pub(crate) fn has_requests(&self) -> bool {
+        !self.requests.is_empty()
+    }
+
     /// Whether any request stream is open.
-    pub(super) fn is_busy(&mut self) -> bool {
+    pub(crate) fn is_busy(&mut self) -> bool {
         let own = usize::from(self.control.is_some());
         self.ended.is_none() && self.quic.streams().send_streams() > own
     }
 
-    pub(super) fn close(&mut self, code: Code) {
-        self.quic.close(Instant::now(), code.into(), Bytes::new());
+    pub(crate) fn close(&mut self, code: Code) {
+        let now = Instant::now();
+        super::congestion::lift_limits(&mut self.quic, now);
+        self.quic.close(now, code.into(), Bytes::new());
         self.end(Ended::Closed(code));
     }
 
@@ -253,7 +261,7 @@ impl Session {
     }
 
     /// Handles all that quinn reports.
-    pub(super) fn handle_events(&mut self, now: Instant) {
+    pub(crate) fn handle_events(&mut self, now: Instant) {
         // First, because responses can take all room for sending.
         self.flush_control();
         let mut writers = Vec::new();
@@ -366,7 +374,7 @@ impl Session {
     }
 
     /// The memory of the heads that have arrived in part, at most.
-    pub(super) fn pending_head_bytes(&self) -> usize {
+    pub(crate) fn pending_head_bytes(&self) -> usize {
         self.heads.len() * self.limits.section_bytes_max
     }
 

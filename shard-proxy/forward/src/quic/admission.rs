@@ -3,7 +3,6 @@
 //! Anyone can forge its source. Such a packet must not use a budget for connections, so the client first gets a Retry (RFC 9000 section 8.1.2) wherever one could
 //! apply. Elsewhere, a few handshakes at a time save this round trip.
 
-use std::cell::Cell;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,41 +12,16 @@ use std::time::{Duration, Instant};
 
 use quinn_proto::{ConnectionError, ConnectionHandle, IdleTimeout, Incoming, TransportConfig};
 
-use super::{QuicEvent, QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
 use crate::cause::ConnectionCause;
 use crate::config::ForwardConfig;
-use crate::connection;
 use crate::context::{Client, OpenConnection, Phase, Socket, TerminatedTls};
 use crate::gateway::Gateway;
+use crate::http3::Congestion;
+use crate::quic_events::QuicEvent;
 
-/// Handshakes of a worker that can begin without a Retry, and not end, in each [`UNPROVEN_PERIOD`].
-const UNPROVEN_MAX: u32 = 64;
-const UNPROVEN_PERIOD: Duration = Duration::from_secs(10);
 /// Silence after which a client with a running request counts as gone, in addition to the time for a PING.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-
-/// The handshakes of a worker whose clients have not proven their addresses. A failed one counts until its period ends.
-#[derive(Default)]
-pub(crate) struct Unproven {
-    count: Cell<u32>,
-    since: Cell<Option<Instant>>,
-}
-
-impl Unproven {
-    fn try_add(&self, now: Instant) -> bool {
-        if self
-            .since
-            .get()
-            .is_none_or(|since| now >= since + UNPROVEN_PERIOD)
-        {
-            self.since.set(Some(now));
-            self.count.set(0);
-        }
-        let has_room = self.count.get() < UNPROVEN_MAX;
-        self.count.update(|count| count + u32::from(has_room));
-        has_room
-    }
-}
 
 /// A connection on its port, from its first packet until this is dropped.
 pub(crate) struct Admitted {
@@ -56,8 +30,7 @@ pub(crate) struct Admitted {
     /// The first packet, until the task of the connection takes it.
     incoming: Option<Box<Incoming>>,
     is_unproven: bool,
-    /// Whether it began after the port was stopped.
-    is_late: bool,
+    began_after_stop: bool,
 }
 
 impl QuicPort {
@@ -108,7 +81,7 @@ impl QuicPort {
                     terminated_tls: TerminatedTls::new(),
                 };
                 let queue = worker.scheduler.queue(&state.tenant());
-                let serving = connection::serve_quic(open, client, admitted);
+                let serving = (self.serve)(open, client, admitted);
                 let task = tokio::task::spawn_local(queue.schedule(serving));
                 state.set_task(task.abort_handle(), None);
             }
@@ -138,7 +111,7 @@ impl Admitted {
             gateway: Arc::clone(&port.socket().gateway),
             incoming: Some(Box::new(incoming)),
             is_unproven,
-            is_late: port.is_stopped.get(),
+            began_after_stop: port.is_stopped.get(),
         };
         for counter in admitted.counters() {
             counter.fetch_add(1, Relaxed);
@@ -148,9 +121,9 @@ impl Admitted {
 
     fn counters(&self) -> [&AtomicUsize; 3] {
         let QuicPort { group, worker, .. } = &*self.port;
-        let by_start = match self.is_late {
+        let by_start = match self.began_after_stop {
             true => &worker.shares.late_quic,
-            false => &group.earlier_connections,
+            false => &group.connections_before_stop,
         };
         [&group.connections, &self.gateway.quic_connections, by_start]
     }
@@ -167,7 +140,9 @@ impl Admitted {
         &mut self,
         config: &ForwardConfig,
     ) -> Result<(ConnectionHandle, quinn_proto::Connection), ConnectionError> {
-        let incoming = self.incoming.take().ok_or(ConnectionError::LocallyClosed)?;
+        // Another socket can have displaced the port while the task waited for its turn.
+        let incoming = self.incoming.take_if(|_| !self.port.is_closed.get());
+        let incoming = incoming.ok_or(ConnectionError::LocallyClosed)?;
         let mut settings = self.port.settings.clone();
         settings.transport_config(Arc::new(transport(config)));
         let mut output = Vec::new();
@@ -189,8 +164,9 @@ impl Admitted {
     /// The handshake has ended, which proves the address.
     pub(crate) fn connected(&self) {
         self.port.count(QuicEvent::Connected);
-        let unproven = &self.port.worker.unproven_handshakes.count;
-        unproven.update(|count| count.saturating_sub(self.is_unproven.into()));
+        if self.is_unproven {
+            self.port.worker.unproven_handshakes.remove();
+        }
     }
 }
 
@@ -221,21 +197,7 @@ fn transport(config: &ForwardConfig) -> TransportConfig {
         .max_idle_timeout(IdleTimeout::try_from(idle).ok())
         .stream_receive_window(STREAM_WINDOW_BYTES.into())
         .receive_window(RECEIVE_WINDOW_BYTES.into())
+        .congestion_controller_factory(Arc::new(Congestion::default()))
         .datagram_receive_buffer_size(None);
     transport
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn handshakes_that_never_end_count_until_the_end_of_their_period() {
-        let (unproven, start) = (Unproven::default(), Instant::now());
-        let admitted = |at| (0..1000).filter(|_| unproven.try_add(start + at)).count();
-        assert_eq!(
-            [0, 9, 10].map(Duration::from_secs).map(admitted),
-            [64, 0, 64]
-        );
-    }
 }

@@ -85,6 +85,19 @@ fn a_malformed_request_ends_only_its_stream_and_no_backend_gets_it_whole() {
     );
 }
 
+/// curl loses a response that arrives together with STOP_SENDING.
+#[test]
+fn after_an_early_response_the_client_has_time_to_end_its_request() {
+    let site = Site::new();
+    block_on(async {
+        let (client, start) = (site.connect().await, std::time::Instant::now());
+        let (sending, receiving) = open(&client, &head(POST, b"\x24host\x06b.test")).await;
+        assert!(response(receiving).await.unwrap().contains("400"));
+        assert_eq!(soon(sending.stopped()).await, Ok(Some(0x100_u32.into())));
+        assert!(start.elapsed() >= Duration::from_secs(1));
+    });
+}
+
 #[test]
 fn a_huge_head_gets_431_before_it_is_sent() {
     let site = Site::new();

@@ -50,6 +50,7 @@ impl Http3Ports {
         let Some((_, field @ Some(_))) = own.get_mut("http3") else {
             return;
         };
+        // HTTP/3 is off now, unless the last arm below restores the field.
         let Some(ClientField::Http3(http3)) = field.take() else {
             return;
         };

@@ -9,9 +9,9 @@ use shard_proxy_http2::qpack::{self, Refused};
 use shard_proxy_table::head::{Headers, request};
 
 use super::Session;
+use super::body::{Next, StreamReader};
 use crate::cause::Cause;
 use crate::http2::Request;
-use crate::http3::body::{Next, StreamReader};
 use crate::http3::frame::Code;
 use crate::http3::request_stream::Part;
 
@@ -105,7 +105,7 @@ impl Session {
     }
 
     /// Ends the streams whose head is late. Returns the time of the next limit.
-    pub(in crate::http3) fn end_late_heads(&mut self, now: Instant) -> Option<Instant> {
+    pub(crate) fn end_late_heads(&mut self, now: Instant) -> Option<Instant> {
         let limit = self.limits.head_timeout;
         while let Some(at) = self.heads.iter().position(|head| head.since + limit <= now) {
             let id = self.heads.swap_remove(at).id();

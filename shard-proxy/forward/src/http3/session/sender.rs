@@ -6,14 +6,14 @@ use std::task::{Context, Poll};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use http::HeaderMap;
-use quinn_proto::{StreamId, WriteError};
+use quinn_proto::{ReadError, StreamId, WriteError};
 use shard_proxy_http2::qpack;
 use shard_proxy_table::head::response;
 
-use super::frame::{self, Code};
-use super::session::{Link, Session, register, wake};
+use super::{Link, Session, register, wake};
 use crate::buffers::SMALL_BYTES_MAX;
 use crate::http2::{Reason, SendHalf};
+use crate::http3::frame::{self, Code};
 
 /// Room for the head of a usual response.
 const HEAD_BYTES: usize = 512;
@@ -152,16 +152,33 @@ impl SendHalf for Sender {
     }
 
     fn poll_received_all(&self, cx: &Context<'_>) -> Poll<()> {
-        match self.poll_state(cx) == State::Ended && !self.has_received_all() {
-            true => Poll::Pending,
-            false => Poll::Ready(()),
+        if self.poll_state(cx) != State::Ended || self.has_received_all() {
+            return Poll::Ready(());
         }
+        let session = &mut *self.link.session();
+        let request = session.requests.get_mut(&self.id);
+        if let Some(request) = request.filter(|request| !request.is_receiving) {
+            register(&mut request.reader, cx);
+        }
+        Poll::Pending
     }
 
     fn has_received_all(&self) -> bool {
-        let session = self.link.session();
-        let waiting = session.requests.get(&self.id);
-        session.ended.is_some() || waiting.is_none_or(|waiting| !waiting.is_receiving)
+        let session = &mut *self.link.session();
+        if session.ended.is_some() {
+            return true;
+        }
+        let request = session.requests.get(&self.id);
+        if request.is_some_and(|request| request.is_receiving) {
+            return false;
+        }
+        // Nobody reads the rest of the request, and the client needs the window to reach its end.
+        loop {
+            match session.read_chunk(self.id) {
+                Ok(Some(_)) => self.link.wake_driver(),
+                end => return end != Err(ReadError::Blocked),
+            }
+        }
     }
 
     fn poll_sent(&self, cx: &Context<'_>) -> Poll<Result<(), ()>> {

@@ -10,11 +10,11 @@ use http_body::Frame;
 use quinn_proto::{ReadError, StreamId};
 use shard_proxy_http2::qpack::{self, Refused};
 
-use super::frame::Code;
-use super::request_stream::{Part, RequestReader};
-use super::session::{Link, Session, register, wake};
+use super::{Link, Session, register, wake};
 use crate::http1::BodyError;
 use crate::http2::{Error, Reason};
+use crate::http3::frame::Code;
+use crate::http3::request_stream::{Part, RequestReader};
 
 /// The data of packets is merged into pieces of about this size, because each piece costs a write to the endpoint.
 const PIECE_BYTES: usize = 32 * 1024;

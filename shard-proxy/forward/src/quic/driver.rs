@@ -9,10 +9,9 @@ use std::time::{Duration, Instant};
 use quinn_proto::{ConnectionHandle, Transmit};
 use tokio::time::Sleep;
 
-use super::frame::Code;
-use super::session::{Ended, Limits, Link, Session};
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
 use crate::context::ConnectionState;
-use crate::quic::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
+use crate::http3::{Code, Ended, Limits, Link, Session};
 use crate::streams::Streams;
 
 /// System calls for sending in one turn of the connection. Each can have many datagrams.
@@ -87,7 +86,7 @@ impl Driver {
     /// # Errors
     /// If the connection has ended.
     pub(crate) fn receive(&mut self) -> Result<(), Ended> {
-        self.link.driver.take();
+        self.link.driver_waker.take();
         let (session, now) = (&mut *self.link.session(), Instant::now());
         let mut datagrams = self.link.datagrams.borrow_mut();
         let count = datagrams.len().min(RECEIVES_MAX);
@@ -146,12 +145,12 @@ impl Driver {
         if has_more || has_input || is_due || session.ended.is_some() {
             cx.waker().wake_by_ref();
         }
-        link.driver.set(Some(cx.waker().clone()));
+        link.driver_waker.set(Some(cx.waker().clone()));
     }
 
     /// Returns the time of the next PING.
     fn ping_if_silent(&mut self, session: &mut Session, now: Instant) -> Option<Instant> {
-        if session.requests.is_empty() {
+        if !session.has_requests() {
             return None;
         }
         if self.heard_at.max(self.pinged_at) + PING_AFTER <= now {
@@ -161,7 +160,7 @@ impl Driver {
         Some(self.heard_at.max(self.pinged_at) + PING_AFTER)
     }
 
-    /// Returns whether the turn has ended before the datagrams.
+    /// Returns true if it has reached [`SENDS_MAX`], so that quinn can have more.
     fn send_datagrams(&mut self, session: &mut Session, now: Instant) -> bool {
         self.blocked
             .take_if(|blocked| self.port.send(&blocked.0, &blocked.1));
@@ -237,7 +236,7 @@ impl Drop for Driver {
         self.send_datagrams(session, Instant::now());
         self.count_held_bytes(session);
         if let Some(handle) = self.handle {
-            self.port.remove(handle);
+            self.port.begin_closing_period(handle);
         }
     }
 }
