@@ -138,6 +138,7 @@ impl ResponseBody {
     }
 
     /// Lets the connection end the stream, because this body is not polled while the client's window is closed.
+    #[inline]
     pub(crate) fn watched(mut self, stream: ReusedRc<Stream>) -> Self {
         let deadline = match &self.kind {
             Kind::Full(_) => None,

@@ -146,6 +146,7 @@ impl Streams {
     }
 
     /// Adds the stream of a new request.
+    #[inline]
     pub(crate) fn begin(self: &Rc<Self>) -> OpenStream {
         let mut open = self.open.borrow_mut();
         let stream = ReusedRc::new(Stream {

@@ -50,7 +50,7 @@ pub struct Head {
 
 impl Fields {
     /// `fits`: whether the fields up to this one are within the limit.
-    #[inline]
+    #[inline(always)] // QPACK is a second caller
     pub(crate) fn add(&mut self, field: Field<'_>, fits: bool) {
         let is_repeated = match field {
             Field::Regular(name, value) => {
@@ -88,7 +88,7 @@ impl Fields {
     }
 
     /// `None` if it is malformed (sections 8.3.1 and 8.5).
-    #[inline]
+    #[inline(always)] // as `add`
     pub(crate) fn into_request(mut self) -> Option<Request> {
         if self.is_malformed || self.status.is_some() {
             return None;

@@ -57,11 +57,16 @@ impl Streams {
     }
 
     /// The socket accepted all data that can be sent. Wakes the bodies that wait, the one first that waits longest for its turn.
+    #[inline]
     pub(crate) fn flushed(&self) {
         self.unread.written.set(true);
-        if !self.unread.parked.replace(false) {
-            return;
+        if self.unread.parked.replace(false) {
+            self.wake_parked();
         }
+    }
+
+    #[inline(never)]
+    fn wake_parked(&self) {
         let open = self.open.borrow();
         let parked = |stream: &_| {
             let stream: &Stream = stream;

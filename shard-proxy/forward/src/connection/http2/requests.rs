@@ -96,7 +96,10 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     pub(in crate::connection) fn begin_round(&mut self) {
         let mut woken = lock(&self.woken);
         woken.connection = None;
-        self.round.append(&mut woken.slots);
+        // For the usual one or none, `append` costs several times as much.
+        while let Some(slot) = woken.slots.pop_front() {
+            self.round.push_back(slot);
+        }
     }
 
     /// Polls the requests of this round. Ready if the connection has no request.
