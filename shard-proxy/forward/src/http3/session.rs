@@ -367,7 +367,7 @@ impl Session {
 
     pub(super) fn stop_receiving(&mut self, id: StreamId, code: Code) {
         let mut stream = self.quic.recv_stream(id);
-        // After a reset that nobody has read, `stop` would return the window of the unread data a second time.
+        // If the shard has not read a reset yet, `stop` would return the window of the unread data a second time.
         if stream.received_reset() == Ok(None) {
             let _ = stream.stop(code.into());
         }

@@ -172,7 +172,7 @@ impl SendHalf for Sender {
         if request.is_some_and(|request| request.is_receiving) {
             return false;
         }
-        // Nobody reads the rest of the request, and the client needs the window to reach its end.
+        // The shard discards the rest of the request, so that the client gets the window to end it.
         loop {
             match session.read_chunk(self.id) {
                 Ok(Some(_)) => self.link.wake_driver(),
