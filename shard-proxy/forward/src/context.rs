@@ -210,6 +210,8 @@ pub(crate) enum Phase {
     Draining,
     /// Connections that wait for a request close.
     Closing,
+    /// The time of a move is over. Tunnels end at their next pause.
+    Overdue,
     /// The Gateway was removed, or moved to other shards a long time ago. Only its own connections reach this phase: tunnels
     /// end at once, running requests after [`ForwardConfig::removed_grace`].
     Removed,

@@ -21,10 +21,12 @@ use crate::tcp_socket::TcpSocket;
 const ACCEPT_BATCH: usize = 16;
 /// Pause after `accept` failed because file descriptors or memory are exhausted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
-/// Time for the next request on a connection of a Gateway that moved to other shards.
-pub(crate) const DRAIN_IDLE: Duration = Duration::from_secs(5);
-/// Time after [`DRAIN_IDLE`] for running requests and tunnels of a Gateway that moved to other shards.
-pub(crate) const DRAIN_MAX: Duration = Duration::from_secs(600);
+/// The phases of the connections of a Gateway that moved to other shards, each with the time since the previous one.
+const DRAIN_STEPS: [(Duration, Phase); 3] = [
+    (Duration::from_secs(5), Phase::Closing),
+    (Duration::from_secs(600), Phase::Overdue),
+    (Duration::from_secs(30), Phase::Removed),
+];
 /// Minimum time between two log messages of a socket about this. Each failure is counted.
 const ACCEPT_WARN: Duration = Duration::from_secs(10);
 
@@ -74,15 +76,20 @@ pub(crate) fn end_connections(socket: &Rc<Socket>, mode: CloseMode) {
         CloseMode::Keep => {}
         CloseMode::Drain => {
             socket.reach(Phase::Draining);
-            tokio::task::spawn_local(drain(Rc::downgrade(socket), DRAIN_IDLE, DRAIN_MAX));
+            tokio::task::spawn_local(drain(Rc::downgrade(socket), DRAIN_STEPS));
         }
         CloseMode::Abort => socket.reach(Phase::Removed),
     }
 }
 
-/// Closes idle connections after `idle`, and all others `max` later. Ends early if the socket has no connections.
-async fn drain(socket: Weak<Socket>, idle: Duration, max: Duration) {
-    for (pause, phase) in [(idle, Phase::Closing), (max, Phase::Removed)] {
+/// The time from the move of a Gateway until its connections reach [`Phase::Removed`].
+pub(crate) fn longest_drain() -> Duration {
+    DRAIN_STEPS.iter().map(|(pause, _)| pause).sum()
+}
+
+/// Takes a socket through its phases. Ends early if the socket has no connections.
+async fn drain(socket: Weak<Socket>, steps: [(Duration, Phase); 3]) {
+    for (pause, phase) in steps {
         tokio::time::sleep(pause).await;
         let Some(socket) = socket.upgrade() else {
             return;
@@ -194,8 +201,8 @@ mod tests {
     #[tokio::test]
     async fn a_drain_has_a_deadline() {
         let socket = Socket::for_test();
-        let pause = Duration::from_millis(10);
-        let draining = drain(Rc::downgrade(&socket), pause, pause);
+        let steps = DRAIN_STEPS.map(|(_, phase)| (Duration::from_millis(10), phase));
+        let draining = drain(Rc::downgrade(&socket), steps);
         let removed = async {
             socket.reaches(Phase::Closing).await;
             socket.reaches(Phase::Removed).await;

@@ -29,7 +29,7 @@ use crate::config::ForwardConfig;
 use crate::context::{CloseMode, Members, Phase, Worker};
 use crate::credentials::Credentials;
 use crate::gateway::Gateway;
-use crate::listening::{DRAIN_IDLE, DRAIN_MAX};
+use crate::listening::longest_drain;
 use crate::memory::Pressure;
 use crate::metrics::{Load, PlaneMetrics};
 use crate::policy::PolicyState;
@@ -281,7 +281,7 @@ impl DataPlane {
 
     /// The time of the earliest [`DataPlane::leave`] whose Gateway still has connections.
     pub fn draining_since(&self) -> Option<Instant> {
-        let longest = DRAIN_IDLE + DRAIN_MAX + self.config.removed_grace;
+        let longest = longest_drain() + self.config.removed_grace;
         let mut left = self.moved_gateways.lock();
         left.retain(|(at, gateway)| gateway.strong_count() > 0 && at.elapsed() < longest);
         left.front().map(|(at, _)| *at)

@@ -31,9 +31,9 @@ use crate::upstream::{
 /// Attempts at endpoints for one tunnel.
 const ATTEMPTS_MAX: usize = 3;
 
-/// A tunnel has no message that announces its end. So, without its route, it ends when no byte has passed for this time: more likely
-/// between two exchanges than within one.
-const REVOKED_PAUSE: Duration = Duration::from_secs(1);
+/// A tunnel has no message that announces its end. So, without its route or after the time of a move, it ends when no byte has passed
+/// for this time: more likely between two exchanges than within one.
+const LAST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Whether a rule leads connections of `listener` with this server name to an endpoint.
 ///
@@ -338,8 +338,8 @@ async fn open(
     Err(cause)
 }
 
-/// Copies until both directions have ended, the tunnel is idle for too long, or a change of the routes ends it. A drain does not: silence
-/// can be the wait for an answer.
+/// Copies until both directions have ended, the tunnel is idle for too long, or a change of the routes ends it. A drain does so only
+/// after its time, because silence can be the wait for an answer.
 #[allow(clippy::manual_async_fn)] // the future of an `async fn` has room for each argument twice
 fn run<S: TunnelStream>(
     client: &Client,
@@ -355,7 +355,7 @@ fn run<S: TunnelStream>(
         // The phase is polled first: a tunnel that always has data would use up the task's budget before it.
         let (ended, idle_cause) = tokio::select! {
             biased;
-            () = socket.reaches(Phase::Removed) => return Err(ConnectionCause::TunnelDrained),
+            () = socket.reaches(Phase::Overdue) => (None, ConnectionCause::TunnelDrained),
             () = revoked => (None, ConnectionCause::TunnelRevoked),
             ended = copy.run(idle, client.worker.config.half_closed_timeout) => (Some(ended), ConnectionCause::TunnelIdle),
         };
@@ -365,7 +365,7 @@ fn run<S: TunnelStream>(
                 biased;
                 () = socket.reaches(Phase::Removed) => Err(CopyError::Idle),
                 () = Timer::after(client.worker.config.revoked_tunnel_timeout) => Err(CopyError::Idle),
-                ended = copy.run_until_pause(REVOKED_PAUSE) => ended,
+                ended = copy.run_until_pause(LAST_PAUSE) => ended,
             },
         };
         ended.map_err(|error| match error {
@@ -381,7 +381,7 @@ fn run<S: TunnelStream>(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use std::io;
+    use std::io::{self, Write};
     use std::pin::Pin;
     use std::task::{Context, Poll, ready};
 
@@ -433,15 +433,15 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn a_tunnel_that_is_never_idle_ends_with_its_gateway() {
+    /// Two connected sockets.
+    async fn pair() -> (TcpSocket, TcpStream) {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
-        let mut upstream = Transport::Tcp(TcpSocket::connect(address).await.unwrap());
-        let (mut endpoint, peer) = listener.accept().unwrap();
-        // Reads everything, so that writes never wait.
-        std::thread::spawn(move || io::copy(&mut endpoint, &mut io::sink()));
-        let mut stream = Busy(TcpStream::connect(address).unwrap());
+        let near = TcpSocket::connect(listener.local_addr().unwrap()).await;
+        (near.unwrap(), listener.accept().unwrap().0)
+    }
+
+    fn client() -> Client {
+        let peer = std::net::SocketAddr::from(([127, 0, 0, 1], 1));
         let config = Arc::new(ForwardConfig::new(peer.ip()));
         let worker = Worker::new(
             0,
@@ -454,17 +454,45 @@ mod tests {
         );
         let socket = Socket::for_test();
         let open = OpenConnection::admit(&worker, &socket, peer).unwrap();
-        let client = Client {
+        Client {
             worker,
             socket,
             peer,
             state: open.state(),
             terminated_tls: TerminatedTls::new(),
-        };
+        }
+    }
+
+    #[tokio::test]
+    async fn a_tunnel_that_is_never_idle_ends_with_its_gateway() {
+        let (upstream, mut endpoint) = pair().await;
+        let mut upstream = Transport::Tcp(upstream);
+        // Reads everything, so that writes never wait.
+        std::thread::spawn(move || io::copy(&mut endpoint, &mut io::sink()));
+        let (_near, far) = pair().await;
+        let mut stream = Busy(far);
+        let client = client();
         client.socket.reach(Phase::Removed);
         let copy = Copy::new(&mut stream, &mut upstream, BytesMut::new(), |_, _| {});
         let running = run(&client, copy, None, std::future::pending());
         let ended = tokio::time::timeout(Duration::from_secs(30), running).await;
         assert!(matches!(ended, Ok(Err(ConnectionCause::TunnelDrained))));
+    }
+
+    #[tokio::test]
+    async fn an_exchange_at_the_end_of_a_move_is_finished() {
+        let ((mut stream, mut user), (upstream, mut endpoint)) = (pair().await, pair().await);
+        let mut upstream = Transport::Tcp(upstream);
+        user.write_all(b"query").unwrap();
+        endpoint.write_all(b"rows!").unwrap();
+        let client = client();
+        client.socket.reach(Phase::Overdue);
+        let copy = Copy::new(&mut stream, &mut upstream, BytesMut::new(), |_, _| {});
+        let running = run(&client, copy, None, std::future::pending());
+        let ended = tokio::time::timeout(Duration::from_secs(30), running).await;
+        assert!(matches!(ended, Ok(Err(ConnectionCause::TunnelDrained))));
+        drop((stream, upstream));
+        assert_eq!(io::read_to_string(endpoint).unwrap(), "query");
+        assert_eq!(io::read_to_string(user).unwrap(), "rows!");
     }
 }
