@@ -49,9 +49,14 @@ pub(crate) fn soak(options: Options) -> anyhow::Result<()> {
     proc::allow_many_files()?;
     let (folder, authority) = (tempfile::tempdir()?, Authority::new()?);
     let backend = Backend::start(folder.path(), ENDPOINT_BLOCK, changes::SLOTS)?;
-    let system = System::start(&changes::first_files(&authority, &backend)?, SIZE)?;
+    let mut system = System::start(&changes::first_files(&authority, &backend)?, SIZE)?;
     system.wait_until_served(changes::FIRST_OBJECTS)?;
     changes::fill_history(&system)?;
+    system.keeps_folder(true);
+    println!(
+        "the logs stay after a failure: {}\n",
+        system.folder().display()
+    );
     let period = Duration::from_secs(60 * options.minutes) / PERIODS;
     let is_over = AtomicBool::new(false);
     let (samples, made, results) = std::thread::scope(|scope| {
@@ -78,10 +83,18 @@ pub(crate) fn soak(options: Options) -> anyhow::Result<()> {
             .for_each(|error| println!("  {error}"));
         failed += results.failed;
     }
+    println!("moves have ended {} tunnels", drained_tunnels(&system)?);
     let has_levelled_off = samples.print_growth();
     verdict("failed requests", failed as f64, 0.0);
     ensure!(has_levelled_off && failed == 0, "the soak test has failed");
+    system.keeps_folder(false);
     Ok(())
+}
+
+fn drained_tunnels(system: &System) -> anyhow::Result<f64> {
+    let name = "shardway_proxy_connection_failures_total";
+    let of = |shard| system.labelled_metric(shard, name, "tunnel_drained");
+    (0..SIZE.shards).map(of).sum()
 }
 
 /// Returns the number of requests, and their failures.
@@ -91,7 +104,7 @@ fn send(
     is_over: &AtomicBool,
 ) -> anyhow::Result<(usize, Results)> {
     let clients = Clients::new(GATEWAYS, protocol, STABLE_SITES, authority)?;
-    let (mut sent, mut all) = (0, Results::default());
+    let (began, mut sent, mut all) = (Instant::now(), 0, Results::default());
     for seed in (0..).take_while(|_| !is_over.load(Relaxed)) {
         let step = clients.run(Load {
             per_sec,
@@ -102,7 +115,9 @@ fn send(
         sent += step.latencies.len() + step.failed;
         all.failed += step.failed;
         if all.errors.len() < 10 {
-            all.errors.extend(step.errors);
+            let second = began.elapsed().as_secs();
+            let dated = |error| format!("before second {second}: {error}");
+            all.errors.extend(step.errors.into_iter().map(dated));
         }
     }
     Ok((sent, all))

@@ -263,6 +263,11 @@ impl System {
         self.root.path()
     }
 
+    /// Sets whether [`System::folder`], with the logs, outlasts the system.
+    pub(crate) fn keeps_folder(&mut self, is_kept: bool) {
+        self.root.disable_cleanup(is_kept);
+    }
+
     /// Folder of the shards' data.
     pub(crate) fn data(&self) -> PathBuf {
         self.path("shards")
