@@ -11,6 +11,7 @@ use shard_proxy_table::step::Processor;
 use crate::cause::Cause;
 use crate::context::Connection;
 use crate::http1::has_body;
+use crate::log::policy_name;
 use crate::policy_events::Event;
 use crate::processor::{
     Answer, AwaitingResponse, Failure, Immediate, Phase, Stream, response_head,
@@ -53,6 +54,7 @@ pub(super) fn apply_outcome(
                 tracing::info!(
                     gateway = gateway.label,
                     route,
+                    policy = policy_name(&processor.policy),
                     processor = spec.name,
                     status,
                     "a processor that only observes would have answered a request"
@@ -68,7 +70,7 @@ pub(super) fn apply_outcome(
             };
             if worker.processor_logged.permits(LOG_PAUSE) {
                 let backend = spec.target.key().map(ToString::to_string);
-                tracing::warn!(gateway = gateway.label, processor = spec.name, backend, error = %failure, passes, "a processor failed");
+                tracing::warn!(gateway = gateway.label, policy = policy_name(&processor.policy), processor = spec.name, backend, error = %failure, passes, "a processor failed");
             }
             if passes {
                 worker.policies.events.count(Event::ProcessorSkipped);
@@ -109,6 +111,7 @@ pub(super) async fn process_response(
         };
         if let Some((new, cause)) = replacement {
             (*response, record.cause) = (new, Some(cause));
+            record.policy = Some(Box::new(processor.policy.clone()));
         }
     }
 }

@@ -336,6 +336,22 @@ fn a_response_does_not_pass_a_failed_processor_or_change_its_framing() {
 }
 
 #[test]
+fn a_refused_response_names_the_policy_of_its_processor() {
+    let one = processor("p", |one| one.gets_response_headers = true);
+    let site = Site::new([processors([one])]);
+    let _server = Server::start(&site, "p", |question| match question.response {
+        Some(_) => reply(451, &[]),
+        None => question.proceed(&[]),
+    });
+    assert_eq!(site.get("/", &[]).status(), 451);
+    let batch = wait_for(|| site.shard.plane.usage().requests);
+    assert_eq!(
+        batch.responses[0].counts[0].samples[0].policy,
+        Some(Kind::SecurityPolicy.object("shop", "0"))
+    );
+}
+
+#[test]
 fn the_time_limit_of_a_request_covers_the_answer_to_its_response() {
     let site = Site::new([]);
     let mut rule = to_backend("/");

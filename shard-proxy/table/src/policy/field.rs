@@ -64,8 +64,9 @@ impl<B> Effect<B> {
                     .map(Self::Steps);
             }
             PolicyField::Processors(specs) => {
-                let compile =
-                    |spec| Step::Processor(Arc::new(Processor::compile(spec, make_backend)));
+                let compile = |spec| {
+                    Step::Processor(Arc::new(Processor::compile(spec, policy, make_backend)))
+                };
                 return Ok(Self::Steps(specs.into_iter().map(compile).collect()));
             }
             PolicyField::ClientAddresses(spec) => {

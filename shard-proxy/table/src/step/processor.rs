@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api::{RouteKey, RouteKind};
+use api::{ObjectKey, RouteKey, RouteKind};
 use api_snapshot::config::{self, ProcessedBody};
 
 use super::{Flow, MakeBackend, Need, refuse};
@@ -15,16 +15,23 @@ pub struct Processor<B> {
     pub backend: Option<B>,
     /// Its settings.
     pub spec: config::Processor,
+    /// The policy that lists it.
+    pub policy: ObjectKey,
 }
 
 impl<B> Processor<B> {
-    pub(crate) fn compile(spec: config::Processor, make_backend: &mut MakeBackend<'_, B>) -> Self {
+    pub(crate) fn compile(
+        spec: config::Processor,
+        policy: &ObjectKey,
+        make_backend: &mut MakeBackend<'_, B>,
+    ) -> Self {
         let target = &spec.target;
         Self {
             backend: target
                 .key()
                 .map(|key| make_backend(key, RouteKind::GrpcRoute, target.tls())),
             spec,
+            policy: policy.clone(),
         }
     }
 
