@@ -271,10 +271,23 @@ impl ListenerSpec {
 
     /// The UDP port for HTTP/3, if its port serves that.
     pub fn http3_port(&self) -> Option<PortKey> {
-        let mut fields = self.client_settings.iter().map(|setting| &setting.field);
-        fields
-            .any(|field| matches!(field, ClientField::Http3(_)))
-            .then(|| PortKey::udp(self.port))
+        self.http3_setting().map(|_| PortKey::udp(self.port))
+    }
+
+    /// The setting that turns HTTP/3 on.
+    pub fn http3_setting(&self) -> Option<&ClientSetting> {
+        let mut settings = self.client_settings.iter();
+        settings.find(|setting| matches!(setting.field, ClientField::Http3(_)))
+    }
+
+    /// Replaces [`ListenerSpec::http3_setting`]. An equal setting keeps its position, so that the entry stays equal too.
+    pub fn set_http3(&mut self, new: Option<&ClientSetting>) {
+        let old = self.http3_setting().cloned();
+        if old.as_ref() != new {
+            let settings = &mut self.client_settings;
+            settings.retain(|setting| Some(setting) != old.as_ref());
+            settings.extend(new.cloned());
+        }
     }
 
     /// [`ListenerSpec::port_key`], and [`ListenerSpec::http3_port`].

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::{GatewayKey, ListenerKey, PortKey, RouteKey};
-use api_snapshot::config::ClientField;
 use api_snapshot::config::ListenerSpec;
 use api_snapshot::tenancy::Sharing;
 use api_snapshot::{
@@ -43,8 +42,7 @@ pub(crate) fn remove_excluded_http3(
                 .http3_port()
                 .is_some_and(|port| excluded.contains(&port))
         {
-            let settings = &mut listener.client_settings;
-            settings.retain(|setting| !matches!(setting.field, ClientField::Http3(_)));
+            listener.set_http3(None);
         }
     }
 }

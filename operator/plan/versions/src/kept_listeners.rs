@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{CertificateKey, GatewayKey, ListenerKey, ListenerOwner, PortKey};
-use api_snapshot::config::{ClientField, ClientSetting, ListenerSpec};
+use api_snapshot::config::ListenerSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot};
 use operator_translate::{hostname, permits_certificate};
 
@@ -45,20 +45,7 @@ impl Versions {
         let mut translated = owners.flat_map(|owner| self.translation.listeners_of(gateway, owner));
         if let Some((_, other)) = translated.find(|(_, other)| other.port_key() == kept.port_key())
         {
-            let is_http3 = |setting: &ClientSetting| matches!(setting.field, ClientField::Http3(_));
-            let wanted = other
-                .client_settings
-                .iter()
-                .find(|setting| is_http3(setting));
-            if wanted
-                != kept
-                    .client_settings
-                    .iter()
-                    .find(|setting| is_http3(setting))
-            {
-                kept.client_settings.retain(|setting| !is_http3(setting));
-                kept.client_settings.extend(wanted.cloned());
-            }
+            kept.set_http3(other.http3_setting());
         }
         Some(kept)
     }
