@@ -53,8 +53,8 @@ struct Waiting<'w> {
     output: Output,
     /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
     skips_other_classes: bool,
-    /// Whether a warning counts as a failure, so that the object is checked again.
-    repeats_warnings: bool,
+    /// The objects with warnings, which are checked again later. With `None`, warnings are printed at once.
+    warned: Option<Vec<Id>>,
 }
 
 #[derive(Default)]
@@ -116,20 +116,17 @@ pub(crate) async fn until_served(
     Box::pin(skip_unserved_ingresses(client, &mut ids, true)).await?;
     let mut waiting = Waiting {
         output,
-        repeats_warnings: true,
+        warned: Some(Vec::new()),
         ..Waiting::new(goals, ids, true)?
     };
     waiting.run(client, None, end).await;
     // A changed annotation gives no new generation, so a refusal can be that of the previous version. And a warning can be about an object that follows.
-    if !waiting.failures.is_empty() {
-        waiting.repeats_warnings = false;
+    let mut doubtful = waiting.warned.take().unwrap_or_default();
+    doubtful.extend(waiting.failures.drain(..).map(|(id, _)| id));
+    if !doubtful.is_empty() {
         tokio::time::sleep(SETTLE).await;
-        waiting.objects.extend(
-            waiting
-                .failures
-                .drain(..)
-                .map(|(id, _)| (id, Pending::default())),
-        );
+        let pending = doubtful.into_iter().map(|id| (id, Pending::default()));
+        waiting.objects.extend(pending);
         waiting.run(client, None, end).await;
     }
     waiting.finish()
@@ -224,7 +221,7 @@ impl<'w> Waiting<'w> {
         Ok(Self {
             goals,
             skips_other_classes: ids.len() > 1,
-            repeats_warnings: false,
+            warned: None,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
             output: Output::default(),
@@ -307,15 +304,15 @@ impl<'w> Waiting<'w> {
             .goals
             .verdict(id.resource, observation, pending.uid.as_deref())
         {
-            Verdict::Met(message, problems) if self.repeats_warnings && !problems.is_empty() => {
-                self.failures.push((id.clone(), message));
-            }
-            Verdict::Met(message, problems) => {
-                self.output.progress(&format!("{id} {message}"));
-                for problem in problems {
-                    report(&line("warning:", &format!("{id}: {problem}")));
+            Verdict::Met(message, problems) => match &mut self.warned {
+                Some(warned) if !problems.is_empty() => warned.push(id.clone()),
+                _ => {
+                    self.output.progress(&format!("{id} {message}"));
+                    for problem in problems {
+                        report(&line("warning:", &format!("{id}: {problem}")));
+                    }
                 }
-            }
+            },
             Verdict::Refused(reason) => self.failures.push((id.clone(), reason)),
             Verdict::Blocked(reason) => {
                 (pending.reason, pending.is_blocked) = (reason, true);
