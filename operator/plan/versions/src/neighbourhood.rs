@@ -68,6 +68,8 @@ impl Drafts {
         let (mut problems, mut unchanged) = (Vec::new(), BTreeSet::new());
         for draft in &mut drafts {
             match versions.index().copy_of(&draft.key()) {
+                // A successor is a new object, and takes the place of the derived Gateway in the quota.
+                Some(_) if versions.index().is_derived(&draft.key()) => {}
                 Some(old) if inherit_identity(draft, &old) => _ = unchanged.insert(draft.key()),
                 Some(_) => {}
                 None => problems.extend(exceeded_quota(versions, draft)),
@@ -271,7 +273,8 @@ impl Neighbourhood {
                 .flatten();
             let direct = index
                 .dependents(&key, others.first().copied())
-                .chain(of_config);
+                .chain(of_config)
+                .chain(versions.ingresses().replaceable_by(&key));
             for other in direct {
                 if seen.len() > self.objects_max {
                     self.is_partial = true;
@@ -322,8 +325,10 @@ impl Neighbourhood {
             if self.objects.contains_key(&key) || index.is_unread(&key) {
                 continue;
             }
+            let others = sides.iter().filter_map(|side| side.get(&key)?.as_ref());
             if index.is_derived(&key) {
                 pending.extend(key.source_ingress());
+                pending.extend(others.flat_map(|successor| self.needs(index, successor)));
                 continue;
             }
             if self.objects.len() >= self.objects_max {
@@ -332,7 +337,6 @@ impl Neighbourhood {
             }
             let object = index.copy_of(&key);
             let fallback = RouteKey::of(&key).and_then(|route| index.fallback(&route));
-            let others = sides.iter().filter_map(|side| side.get(&key)?.as_ref());
             let of_fallback = fallback.map(|route| Object::Route(Route::clone(route)));
             for version in object.iter().chain(others).chain(&of_fallback) {
                 pending.extend(self.needs(index, version));

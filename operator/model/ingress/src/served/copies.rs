@@ -34,6 +34,16 @@ impl Served {
             .as_ref()
     }
 
+    /// The Ingresses of the hosts for which an object can be the successor. It can be in another namespace than the derived Gateway.
+    pub fn replaceable_by(&self, key: &ObjectKey) -> Vec<ObjectKey> {
+        if Kind::of(key) != Some(Kind::Gateway) {
+            return Vec::new();
+        }
+        let sites = self.sites_by_input.of(&Input::Gateway(key.name.clone()));
+        let ingresses = sites.flat_map(|site| self.ingresses_by_site.of(&**site));
+        ingresses.cloned().collect()
+    }
+
     /// All objects that it has added to its index.
     pub fn derived_objects(&self) -> impl Iterator<Item = &ObjectKey> {
         self.hashes.keys()

@@ -2,6 +2,7 @@
 
 use api::Kind;
 use api_snapshot::GatewayEntry;
+use operator_versions::neighbourhood::Drafts;
 
 use super::specs::read;
 use super::*;
@@ -236,6 +237,31 @@ fn a_host_stays_with_its_first_user_until_that_one_leaves() {
     cluster.expect_also_after_restart("b/first");
     cluster.delete(&ingress("b/first", ""));
     cluster.expect_also_after_restart("a/old");
+}
+
+#[test]
+fn the_draft_of_a_successor_takes_over_its_host() {
+    for namespace in ["a", "b"] {
+        let mut cluster = Cluster::new(false);
+        let old = ingress("a/one", "shop.test");
+        for manifest in [tenant(""), member("a"), member("b"), old] {
+            cluster.apply(&manifest);
+        }
+        let Some(Event::Apply(draft)) = read(&[successor(namespace, "shop.test")], 99).pop() else {
+            panic!("the successor is invalid");
+        };
+        let (key, versions) = (draft.key(), cluster.world.planner.versions());
+        let drafts = Drafts::of(versions, vec![draft], Vec::new(), &[]);
+        let mut scratch = drafts.neighbourhood.translate();
+        scratch.apply(drafts.events);
+        assert!(!scratch.index.is_derived(&key), "{namespace}");
+        assert_eq!(
+            scratch
+                .ingresses
+                .gateway_of(&scratch.index, "a", "shop.test"),
+            Some(&api::GatewayKey::new(namespace, "shop.test"))
+        );
+    }
 }
 
 #[test]

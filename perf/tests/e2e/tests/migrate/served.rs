@@ -133,6 +133,27 @@ fn no_request_fails_while_routes_replace_ingresses_and_back() {
     });
 }
 
+#[test]
+fn a_plan_shows_that_migrated_routes_take_over_and_what_they_lose() {
+    let office = json!({"whitelist-source-range": "10.0.0.0/8"});
+    let ingresses = [ingress("shop", "a", &["Prefix / main"], &office)];
+    let served = Migrated::serve(Form::Original, &ingresses, &[service("main")]);
+    let up = &served.up;
+    up.shardway(&["wait", "ingress/shop", "-n", "apps"])
+        .unwrap();
+    let file = served.folder.path().join("migrated.yaml");
+    let plan = || up.shardway(&["plan", "-f", file.to_str().unwrap()]);
+    let whole = plan().unwrap();
+    assert!(whole.contains("moves from Ingress apps/shop"), "{whole}");
+
+    let migrated = fs::read_to_string(&file).unwrap();
+    let mut objects = Vec::from_iter(migrated.split("---\n"));
+    objects.retain(|object| !object.contains("\nkind: SecurityPolicy"));
+    fs::write(&file, objects.join("---\n")).unwrap();
+    let open = plan().unwrap_err();
+    assert!(open.contains("to all clients"), "{open}");
+}
+
 /// Adds one object at a time, as `kubectl apply` does.
 fn replace_and_restore(served: &Migrated, host: &str) {
     let read = |name| fs::read_to_string(served.folder.path().join(name)).unwrap();
