@@ -1,9 +1,9 @@
-//! How much of the log stays in memory after a snapshot.
+//! How much of the applied log stays in memory.
 
 use raft::eraftpb::Entry;
 
-/// Limits for the entries that a snapshot covers and that stay in memory nevertheless, so that a follower that is
-/// slightly behind does not need the snapshot (etcd: `SnapshotCatchUpEntries`).
+/// Limits for the applied entries that stay in memory, so that a follower that is slightly behind does not need a
+/// snapshot (etcd: `SnapshotCatchUpEntries`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CatchUp {
     pub(crate) entries_max: u64,

@@ -36,8 +36,8 @@ pub struct Config {
     pub messages_queue_max: usize,
     /// Maximum size of these messages. At the limit, a message is dropped, unless it is the only one.
     pub messages_bytes_max: usize,
-    /// Number of entries that stay in memory although a snapshot covers them, so that slow followers can catch up
-    /// without the snapshot. Not used by a single voter.
+    /// Number of applied entries that stay in memory, so that slow followers can catch up without a
+    /// snapshot. Not used by a single voter.
     pub catch_up_entries_max: u64,
     /// Maximum size of these entries.
     pub catch_up_bytes_max: u64,

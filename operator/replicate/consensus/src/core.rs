@@ -249,7 +249,7 @@ impl Core {
         self.raw.advance_apply();
     }
 
-    /// Discards log entries that a snapshot at `index` covers, except those in `catch_up`.
+    /// Discards the log entries through `index`, which must be applied, except those in `catch_up`.
     pub(crate) fn compact(&mut self, index: u64, catch_up: CatchUp) {
         self.raw.mut_store().compact(index, catch_up);
     }

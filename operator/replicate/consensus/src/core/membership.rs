@@ -126,6 +126,13 @@ impl Core {
         })
     }
 
+    /// Returns the last index that all members have acknowledged, or `None` if this node is not the leader.
+    pub(crate) fn least_matched(&self) -> Option<u64> {
+        let members = self.raw.raft.prs().iter();
+        let matched = members.map(|(_, progress)| progress.matched);
+        matched.min().filter(|_| self.is_leader())
+    }
+
     fn is_active(&self, id: u64) -> bool {
         let last_contact = self.last_contact.get(&id);
         last_contact.is_some_and(|tick| tick + ELECTION_TICKS as u64 >= self.ticks)

@@ -11,8 +11,8 @@ use crate::catch_up::CatchUp;
 use crate::members::Members;
 use crate::store::{Recovered, SavedSnapshot, Vote};
 
-/// The entries after the last snapshot, and some before it for slow followers. Bounded by the intervals between
-/// snapshots and by [`CatchUp`].
+/// The entries that are not applied, and some applied ones for slow followers. Bounded by [`CatchUp`] and, while a member is behind,
+/// by the interval between snapshots.
 pub(super) struct MemoryStorage {
     hard_state: HardState,
     /// The members, and the index from which they apply.
@@ -20,6 +20,8 @@ pub(super) struct MemoryStorage {
     /// The last entry before `entries`.
     compacted: EntryId,
     entries: Vec<Entry>,
+    /// The highest `index` of [`MemoryStorage::compact`], so that a node at rest does not count its entries again.
+    discardable: u64,
     /// For a follower that needs entries through `compacted`. Set on request; only one follower gets it.
     snapshot: RefCell<Option<Snapshot>>,
     snapshot_requested: Cell<bool>,
@@ -67,6 +69,7 @@ impl MemoryStorage {
             members,
             compacted,
             entries,
+            discardable: 0,
             snapshot: RefCell::default(),
             snapshot_requested: Cell::new(false),
         }
@@ -127,8 +130,12 @@ impl MemoryStorage {
         self.hard_state.commit = self.hard_state.commit.max(id.index);
     }
 
-    /// Discards the entries that a snapshot at `index` covers, except those in `catch_up`.
+    /// Discards the entries through `index`, except those in `catch_up`.
     pub(super) fn compact(&mut self, index: u64, catch_up: CatchUp) {
+        if index <= self.discardable {
+            return;
+        }
+        self.discardable = index;
         let index = catch_up.discard_through(&self.entries, index);
         if let Ok(term) = self.term(index)
             && index > self.compacted.index

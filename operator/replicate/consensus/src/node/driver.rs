@@ -257,6 +257,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         self.ticks += 1;
         self.core.tick();
         self.expire_snapshots();
+        self.free_entries();
     }
 
     /// Persists, sends and applies until raft has no more work.

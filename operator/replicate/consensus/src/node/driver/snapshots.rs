@@ -1,4 +1,4 @@
-//! Snapshots on disk: saved when the log has grown, and installed when the leader sends one.
+//! Bounds the log, on disk and in memory. A snapshot is saved when the log has grown, and installed when the leader sends one.
 
 use std::io::ErrorKind;
 use std::sync::atomic::Ordering;
@@ -27,7 +27,7 @@ pub(super) struct Saving {
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     /// Saves a snapshot and compacts the log if it has grown enough, if the state machine asks for it, or if the disk is full. After an
-    /// error, the log keeps all entries.
+    /// error, the log on disk keeps all entries.
     ///
     /// Proposals wait only in the last two cases: the state must not change meanwhile, or no proposal fits.
     pub(super) fn compact_if_due(&mut self) {
@@ -61,7 +61,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         if saved.is_ok() {
             self.state.write().snapshot_saved();
         }
-        self.compact(index, started, saved);
+        self.record_saving(index, started, saved);
     }
 
     /// Returns false if no other thread can write the snapshot.
@@ -94,22 +94,29 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         }
         self.snapshot_index = saving.index;
         let saved = saved.and_then(|bytes| self.store.remove_covered_log().map(|()| bytes));
-        self.compact(saving.index, saving.started, saved);
+        self.record_saving(saving.index, saving.started, saved);
     }
 
-    /// Frees the entries in memory that a snapshot covers, if it is `saved`.
-    fn compact(&mut self, index: u64, started: Instant, saved: Result<u64, StoreError>) {
+    /// Frees applied entries in memory, except the newest ones. A leader keeps those that a member lacks, until the next snapshot on disk:
+    /// a member that is installing a snapshot would otherwise need the next one at once.
+    pub(super) fn free_entries(&mut self) {
+        let catch_up = if self.core.members().count() > 1 {
+            CatchUp {
+                entries_max: self.config.catch_up_entries_max,
+                bytes_max: self.config.catch_up_bytes_max,
+            }
+        } else {
+            CatchUp::NONE
+        };
+        let applied = self.snapshot_id().index;
+        let everywhere = self.core.least_matched().unwrap_or(applied).min(applied);
+        self.core
+            .compact(everywhere.max(self.snapshot_index), catch_up);
+    }
+
+    fn record_saving(&mut self, index: u64, started: Instant, saved: Result<u64, StoreError>) {
         match saved {
             Ok(bytes) => {
-                let catch_up = if self.core.members().count() > 1 {
-                    CatchUp {
-                        entries_max: self.config.catch_up_entries_max,
-                        bytes_max: self.config.catch_up_bytes_max,
-                    }
-                } else {
-                    CatchUp::NONE
-                };
-                self.core.compact(index, catch_up);
                 self.metrics.snapshot.record(started.elapsed());
                 tracing::info!(index, bytes, took = ?started.elapsed(), "raft snapshot saved");
             }

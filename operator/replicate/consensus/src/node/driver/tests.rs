@@ -268,6 +268,68 @@ fn a_new_member_always_needs_a_snapshot() {
     }
 }
 
+/// A message to node 1 in term 2.
+fn message_of(from: u64, kind: MessageType) -> Message {
+    let mut message = Message {
+        from,
+        to: 1,
+        term: 2,
+        ..Message::default()
+    };
+    message.set_msg_type(kind);
+    message
+}
+
+#[test]
+fn a_follower_frees_applied_entries_without_a_snapshot() {
+    let mut node = Process::start_with_voters(&FakeDisk::default(), 1_000_000, vec![1, 2]).unwrap();
+    node.driver.config.catch_up_entries_max = 10;
+    let entries = (2..=100).map(|index| Entry {
+        index,
+        term: 2,
+        ..Entry::default()
+    });
+    let append = Message {
+        log_term: 1,
+        index: 1,
+        commit: 80,
+        entries: entries.collect(),
+        ..message_of(2, MessageType::MsgAppend)
+    };
+    node.driver.step(append).unwrap();
+    node.driver.process_ready().unwrap();
+    node.driver.tick();
+    assert_eq!(node.driver.core.compacted_index(), 70);
+}
+
+#[test]
+fn a_leader_keeps_the_entries_that_a_member_lacks_until_its_next_snapshot() {
+    let mut node = Process::start_with_voters(&FakeDisk::default(), 100, vec![1, 2, 3]).unwrap();
+    node.driver.config.catch_up_entries_max = 10;
+    node.driver.core.campaign().unwrap();
+    for vote in [
+        MessageType::MsgRequestPreVoteResponse,
+        MessageType::MsgRequestVoteResponse,
+    ] {
+        node.driver.process_ready().unwrap();
+        node.driver.step(message_of(2, vote)).unwrap();
+    }
+    // The last index of members 1 and 2, that of member 3, and the last freed one.
+    for (last, slow, freed) in [(40, 40, 30), (90, 45, 35), (120, 45, 110), (150, 150, 140)] {
+        while node.driver.core.last_index() < last {
+            node.propose(b"x".to_vec());
+        }
+        node.driver.process_ready().unwrap();
+        for (from, index) in [(2, last), (3, slow)] {
+            let response = message_of(from, MessageType::MsgAppendResponse);
+            node.driver.step(Message { index, ..response }).unwrap();
+        }
+        node.driver.process_ready().unwrap();
+        node.driver.tick();
+        assert_eq!(node.driver.core.compacted_index(), freed, "at {last}");
+    }
+}
+
 #[test]
 fn a_restarted_node_without_members_does_not_start_elections() {
     let disk = FakeDisk::default();
