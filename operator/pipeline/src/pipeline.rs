@@ -231,7 +231,7 @@ impl Pipeline {
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),
                 _ = ticks.tick() => {
-                    self.planner.versions_mut().compact_specs(&self.state.snapshot_copy(), leads);
+                    self.planner.versions_mut().compact(&self.state.snapshot_copy(), leads);
                     self.remove_recovered_state();
                     if leads {
                         self.tick().await;

@@ -182,6 +182,7 @@ impl Index {
 
     fn delete(&mut self, key: &ObjectKey, dirty: &mut Dirty) {
         self.change_selectable(key, dirty, |index, dirty| index.remove(key, dirty));
+        self.forget_namespace_if_unused(&key.namespace, dirty);
     }
 
     fn store(&mut self, key: &ObjectKey, object: Object, dirty: &mut Dirty) {
@@ -385,9 +386,7 @@ impl Index {
         let Some((old, new)) = replace(&mut self.namespaces, &name.to_owned(), new) else {
             return;
         };
-        let has_objects = self.routes_in(name).next().is_some()
-            || self.gateways_with_listeners_in(name).next().is_some();
-        self.select_tenants(name, new.is_some() || has_objects, dirty);
+        self.select_tenants(name, new.is_some() || self.has_objects_in(name), dirty);
         let labels = |namespace: &Option<Arc<Namespace>>| {
             namespace
                 .as_ref()

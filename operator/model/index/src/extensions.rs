@@ -10,7 +10,7 @@ use crate::{Dirty, Index, ServiceKey};
 
 #[derive(Debug, Default)]
 pub(crate) struct Extensions {
-    objects: BTreeMap<ObjectKey, Object>,
+    pub(crate) objects: BTreeMap<ObjectKey, Object>,
     /// By each object that they need. A Service also stands for the XBackend of its name, and a ReferenceGrant without a name for all of its
     /// namespace.
     by_reference: Multimap<ObjectKey, ObjectKey>,

@@ -1,5 +1,7 @@
 //! Finds an object of any kind by its key.
 
+use std::collections::BTreeMap;
+
 use api::{CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey, RouteKey};
 use operator_objects::spec::Object;
 
@@ -62,9 +64,42 @@ impl Index {
         }
     }
 
+    /// Whether a namespace has an object of any kind, also a rejected or an unread one. Cost: O(kinds × log objects).
+    pub(crate) fn has_objects_in(&self, namespace: &str) -> bool {
+        let has_kind = |kind: &Kind| {
+            let from = kind.object(namespace, "");
+            let next = [
+                key_from(&self.slices, &from),
+                key_from(&self.config_maps, &from),
+                key_from(&self.extensions.objects, &from),
+                key_from(&self.ingresses.objects, &from),
+                key_from(&self.rollbacks, &from),
+                key_from(&self.rejected, &from),
+                self.unread.range(&from..).next(),
+            ];
+            let mut next = next.into_iter().flatten();
+            next.any(|key| key.namespace == namespace)
+        };
+        let set = key_from(&self.listener_sets, &ListenerSetKey::new(namespace, ""));
+        let pool = key_from(&self.pools, &PoolKey::new(namespace, ""));
+        self.routes_in(namespace).next().is_some()
+            || self.gateways_with_listeners_in(namespace).next().is_some()
+            || self.services_in(namespace).next().is_some()
+            || self.secrets_in(namespace).next().is_some()
+            || self.grants.contains_key(namespace)
+            || set.is_some_and(|key| key.namespace == namespace)
+            || pool.is_some_and(|key| key.namespace == namespace)
+            || Kind::ALL.iter().any(has_kind)
+    }
+
     /// The keys of the CRDs that have been read.
     pub fn crd_keys(&self) -> impl Iterator<Item = ObjectKey> {
         let names = self.crds.keys();
         names.map(|name| Kind::CustomResourceDefinition.object("", name))
     }
+}
+
+/// The first key that is not less than `from`.
+fn key_from<'m, K: Ord, V>(map: &'m BTreeMap<K, V>, from: &K) -> Option<&'m K> {
+    map.range(from..).next().map(|(key, _)| key)
 }

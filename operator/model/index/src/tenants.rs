@@ -16,7 +16,7 @@ type Claimant = (Timestamp, String);
 #[derive(Debug, Default)]
 pub(crate) struct Tenants {
     pub(crate) objects: BTreeMap<String, Arc<Tenant>>,
-    /// Namespaces that exist or had an object, with their labels. Selectors are evaluated for these.
+    /// Namespaces with a manifest or an object, with their labels. Selectors are evaluated for these.
     namespaces: BTreeMap<String, BTreeSet<Label>>,
     namespaces_by_label: Multimap<Label, String>,
     /// Tenants by the [`required_labels`] of their selectors. Without both maps by label, a start costs O(Tenants × namespaces).
@@ -43,7 +43,7 @@ impl Index {
         self.tenants.objects.values()
     }
 
-    /// The namespaces that exist or had an object, sorted.
+    /// The namespaces with a manifest or an object, sorted.
     pub fn namespace_names(&self) -> impl Iterator<Item = &String> {
         self.tenants.namespaces.keys()
     }
@@ -139,6 +139,14 @@ impl Index {
     pub(crate) fn note_namespace(&mut self, namespace: &str, dirty: &mut Dirty) {
         if !namespace.is_empty() && !self.tenants.namespaces.contains_key(namespace) {
             self.select_tenants(namespace, true, dirty);
+        }
+    }
+
+    /// A namespace without a manifest ends with its last object. In a cluster, the deletions of its objects can arrive after its own.
+    pub(crate) fn forget_namespace_if_unused(&mut self, namespace: &str, dirty: &mut Dirty) {
+        let is_known = self.tenants.namespaces.contains_key(namespace);
+        if is_known && self.namespace(namespace).is_none() && !self.has_objects_in(namespace) {
+            self.select_tenants(namespace, false, dirty);
         }
     }
 

@@ -18,6 +18,7 @@ use proptest::prelude::*;
 use super::*;
 
 mod adoption;
+mod deleted_tenants;
 mod fallbacks;
 mod first_use;
 mod guests;

@@ -212,9 +212,14 @@ impl Versions {
         std::mem::take(&mut self.moved_namespaces)
     }
 
-    /// Frees memory that the last valid versions no longer need. Call it regularly, on each replica.
-    pub fn compact_specs(&mut self, committed: &RoutingSnapshot, leads: bool) {
+    /// Frees memory that is no longer needed. Call it regularly, on each replica.
+    pub fn compact(&mut self, committed: &RoutingSnapshot, leads: bool) {
         self.specs.compact(committed, leads);
+        // Only a plan takes these, and the first plan of a new leader compares all tenants.
+        if !leads {
+            self.changed_tenants.clear();
+            self.moved_namespaces.clear();
+        }
     }
 
     /// An object that needs a higher format level than this one.
