@@ -33,7 +33,6 @@ events! {
     IssuerFetched = "issuer_fetched",
     PasswordChecked = "password_checked",
     ProcessorBusy = "processor_busy",
-    ProcessorObserved = "processor_observed",
     ProcessorSkipped = "processor_skipped",
     RefreshUnshared = "refresh_unshared",
     RefreshesFull = "refreshes_full",

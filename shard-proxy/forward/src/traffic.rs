@@ -22,6 +22,8 @@ pub(crate) struct Traffic {
     pub(crate) by_class: RequestsByClass,
     /// Requests above an enforced and above an observed rate limit.
     pub(crate) rate_limited: [AtomicU64; 2],
+    /// Answers of processors that are enforced, and of those that observe.
+    pub(crate) processor_refusals: [AtomicU64; 2],
 }
 
 /// The parts of a report that read only the counters that have changed.
@@ -66,6 +68,7 @@ impl Traffic {
             route_series: Mutex::default(),
             by_class: RequestsByClass::default(),
             rate_limited: Default::default(),
+            processor_refusals: Default::default(),
         }
     }
 

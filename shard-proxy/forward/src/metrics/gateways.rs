@@ -102,17 +102,15 @@ pub(super) fn collect(
     for (at, part) in parts.iter().enumerate() {
         let labels = [("gateway", part.gateway), ("tenant", &part.tenant)];
         write_tunnels(labels, &totals[at], sink);
-        // These series begin with the first request above a limit.
-        for (mode, count) in ["enforce", "observe"]
-            .into_iter()
-            .zip(&part.counters.rate_limited)
-        {
-            if let count @ 1.. = count.load(Relaxed) {
-                sink.counter(
-                    names::RATE_LIMIT_EXCEEDED,
-                    &[labels[1], labels[0], ("mode", mode)],
-                    count,
-                );
+        // These series begin with the first refusal.
+        for (name, counts) in [
+            (names::RATE_LIMIT_EXCEEDED, &part.counters.rate_limited),
+            (names::PROCESSOR_REFUSALS, &part.counters.processor_refusals),
+        ] {
+            for (mode, count) in ["enforce", "observe"].into_iter().zip(counts) {
+                if let count @ 1.. = count.load(Relaxed) {
+                    sink.counter(name, &[labels[1], labels[0], ("mode", mode)], count);
+                }
             }
         }
         if part.has_http {

@@ -1,5 +1,6 @@
 //! What the result of a processor means for its request, and the processing of the response.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use api_snapshot::config::ProcessorMode;
@@ -35,8 +36,16 @@ pub(super) fn apply_outcome(
 ) -> Option<(Response<ResponseBody>, Cause)> {
     let (spec, connection) = (&processor.spec, &*record.connection);
     let Connection {
-        worker, gateway, ..
+        worker,
+        gateway,
+        guest,
+        ..
     } = connection;
+    if let Ok(Some(_)) = &outcome {
+        gateway.count(guest.as_deref(), |traffic| {
+            traffic.processor_refusals[usize::from(!spec.is_enforced())].fetch_add(1, Relaxed);
+        });
+    }
     match outcome.transpose()? {
         Ok(reply) if spec.is_enforced() => {
             let mut response = reply.response.map(ResponseBody::full);
@@ -47,7 +56,6 @@ pub(super) fn apply_outcome(
             Some((response, Cause::ProcessorAnswered))
         }
         Ok(reply) => {
-            worker.policies.events.count(Event::ProcessorObserved);
             if worker.observed_logged.permits(LOG_PAUSE) {
                 let status = reply.response.status().as_u16();
                 let route = record.rule.as_ref().map(|rule| rule.route.to_string());

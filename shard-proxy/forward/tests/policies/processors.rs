@@ -9,6 +9,7 @@ use api_snapshot::config::{
     BackendTarget, GatewayEntry, GatewayEntryKey, NameValue, PolicyField, Processor,
 };
 use api_snapshot::facts::BackendProtocol::H2c;
+use api_telemetry::names;
 
 use crate::processor::{Act, Question, Server, field, message, processor, reply, set};
 use crate::site::{
@@ -16,6 +17,11 @@ use crate::site::{
     to_backend,
 };
 use crate::support::{block_on, entries, http2, listener, refusing, wait_for};
+
+/// Those of enforced processors, and of those that observe.
+fn refusals(site: &Site) -> [u64; 2] {
+    ["enforce", "observe"].map(|mode| site.shard.counter(names::PROCESSOR_REFUSALS, mode))
+}
 
 fn processors<const N: usize>(all: [Processor; N]) -> PolicyField {
     PolicyField::Processors(all.into())
@@ -218,6 +224,7 @@ fn a_slow_upload_uses_neither_the_processor_nor_its_time_and_no_header_hides_a_b
     assert_eq!(server.take_questions().len(), 1);
     slow.write_all(b"ab").unwrap();
     assert_eq!(Message::read(&mut slow).status(), 418);
+    assert_eq!(refusals(&site), [1, 0]);
 }
 
 #[test]
@@ -234,7 +241,7 @@ fn a_processor_that_observes_changes_nothing() {
     let response = site.get("/%61", &[]);
     assert_eq!(response.forwarded().target(), "/%61");
     assert!(!response.text().contains("x-new"));
-    assert_eq!(site.events("processor_observed"), 1);
+    assert_eq!(refusals(&site), [0, 1]);
 }
 
 #[test]
