@@ -50,13 +50,13 @@ pub(crate) fn soak(options: Options) -> anyhow::Result<()> {
     let (folder, authority) = (tempfile::tempdir()?, Authority::new()?);
     let backend = Backend::start(folder.path(), ENDPOINT_BLOCK, changes::SLOTS)?;
     let mut system = System::start(&changes::first_files(&authority, &backend)?, SIZE)?;
-    system.wait_until_served(changes::FIRST_OBJECTS)?;
-    changes::fill_history(&system)?;
-    system.keeps_folder(true);
+    system.set_folder_kept(true);
     println!(
         "the logs stay after a failure: {}\n",
         system.folder().display()
     );
+    system.wait_until_served(changes::FIRST_OBJECTS)?;
+    changes::fill_history(&system)?;
     let period = Duration::from_secs(60 * options.minutes) / PERIODS;
     let is_over = AtomicBool::new(false);
     let (samples, made, results) = std::thread::scope(|scope| {
@@ -87,7 +87,7 @@ pub(crate) fn soak(options: Options) -> anyhow::Result<()> {
     let has_levelled_off = samples.print_growth();
     verdict("failed requests", failed as f64, 0.0);
     ensure!(has_levelled_off && failed == 0, "the soak test has failed");
-    system.keeps_folder(false);
+    system.set_folder_kept(false);
     Ok(())
 }
 

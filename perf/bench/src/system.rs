@@ -264,7 +264,7 @@ impl System {
     }
 
     /// Sets whether [`System::folder`], with the logs, outlasts the system.
-    pub(crate) fn keeps_folder(&mut self, is_kept: bool) {
+    pub(crate) fn set_folder_kept(&mut self, is_kept: bool) {
         self.root.disable_cleanup(is_kept);
     }
 
