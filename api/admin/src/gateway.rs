@@ -47,6 +47,8 @@ pub struct Listener {
     pub port: u16,
     /// The port to which clients connect. It differs if `shardway up` cannot bind a port below 1024.
     pub public_port: u16,
+    /// The UDP port on which it serves HTTP/3, if any.
+    pub http3_port: Option<u16>,
     /// `None` for all hosts.
     pub hostname: Option<String>,
     /// Whether shards serve it.

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use api::{GatewayKey, Revision};
+use api::{GatewayKey, PortKey, Revision};
 use api_admin::Scope;
+use api_snapshot::config::ListenerSpec;
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use api_snapshot::reach::{self, PublicPorts};
 use api_snapshot::view::{ActiveGateway, policy_data};
@@ -40,13 +41,26 @@ pub fn active_gateway(
 
 /// Each listener port at the address of a Gateway, with the port to which clients connect. A member of a shared address has those of its front.
 pub fn public_ports(snapshot: &RoutingSnapshot, gateway: &GatewayKey) -> PublicPorts {
+    bound_ports(snapshot, gateway, |listener| Some(listener.port_key()))
+}
+
+/// As [`public_ports`], for the UDP ports of HTTP/3.
+pub(crate) fn http3_ports(snapshot: &RoutingSnapshot, gateway: &GatewayKey) -> PublicPorts {
+    bound_ports(snapshot, gateway, ListenerSpec::http3_port)
+}
+
+fn bound_ports(
+    snapshot: &RoutingSnapshot,
+    gateway: &GatewayKey,
+    port_of: fn(&ListenerSpec) -> Option<PortKey>,
+) -> PublicPorts {
     let front = snapshot
         .gateway(gateway)
         .and_then(|chain| reach::front(chain.entries()));
     let gateway = front.as_ref().unwrap_or(gateway);
     let chain = snapshot.gateway(gateway).into_iter();
     let listeners = chain.flat_map(|chain| reach::listeners(chain.entries()));
-    let ports = BTreeSet::from_iter(listeners.map(|(_, listener)| listener.port_key()));
+    let ports = BTreeSet::from_iter(listeners.filter_map(|(_, listener)| port_of(&listener)));
     let public = |port| match committed_fact(snapshot, &FactKey::Binding(gateway.clone(), port))? {
         Fact::Binding(binding) => Some((port, binding.public_port)),
         _ => None,

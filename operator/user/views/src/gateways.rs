@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::condition::types;
-use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, RouteKey};
+use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, PortKey, RouteKey};
 use api_admin::{Certificate, GatewayRow, ListQuery, Listener, Page, Scope};
+use api_snapshot::config::{ClientField, Http3, ListenerProtocol, ListenerSpec};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, encode};
 use operator_index::Parent;
 use operator_objects::spec::{self, Gateway};
@@ -196,6 +197,17 @@ fn routes_in<'o>(
     routes.filter(move |route| scope.contains(&route.namespace))
 }
 
+/// Whether a listener serves HTTP/3 if its port does.
+fn permits_http3(listener: &ListenerSpec) -> bool {
+    let mut fields = listener.client_settings.iter().map(|of| &of.field);
+    listener.protocol == ListenerProtocol::Https
+        && fields.all(|field| match field {
+            ClientField::Tls(tls) => Http3::is_permitted_by(Some(tls), &[]),
+            ClientField::Alpn(names) => Http3::is_permitted_by(None, names),
+            _ => true,
+        })
+}
+
 /// The listeners of the reader's objects, and the foreign ones that serve its routes.
 pub(crate) fn listeners(objects: &Objects<'_>, scope: &Scope, key: &GatewayKey) -> Vec<Listener> {
     let (index, translation) = (objects.index(), objects.translation());
@@ -211,12 +223,19 @@ pub(crate) fn listeners(objects: &Objects<'_>, scope: &Scope, key: &GatewayKey) 
         BTreeSet::from_iter(routes.flat_map(|route| serving_listeners(objects, key, route)))
     });
     let ports = std::cell::LazyCell::new(|| entries::public_ports(objects.snapshot, key));
+    let http3_ports = std::cell::LazyCell::new(|| entries::http3_ports(objects.snapshot, key));
     let describe = |name: ListenerKey, listener: &spec::Listener, is_own: bool| {
         let served = translation
             .listeners_of(key, &name.owner)
             .iter()
             .find(|(own, spec)| *own == name && !spec.is_closed);
         let public = ports.iter().find(|(port, _)| *port == listener.port_key());
+        let http3 = served
+            .filter(|(_, spec)| permits_http3(spec))
+            .and_then(|_| {
+                let udp = PortKey::udp(listener.port);
+                http3_ports.iter().find(|(port, _)| *port == udp)
+            });
         let secrets = served.iter().flat_map(|(_, spec)| &spec.certificates);
         let certificates = secrets.filter(|_| is_own).filter_map(|secret| {
             Some(Certificate {
@@ -229,6 +248,7 @@ pub(crate) fn listeners(objects: &Objects<'_>, scope: &Scope, key: &GatewayKey) 
             protocol: listener.protocol.to_string(),
             port: listener.port,
             public_port: public.map_or(listener.port, |(_, public)| *public),
+            http3_port: http3.map(|(_, public)| *public),
             // On a shared address, a listener without a hostname gets one.
             hostname: served
                 .map_or(&listener.hostname, |(_, spec)| &spec.hostname)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page as Tab } from 'playwright-core';
-import type { CertificateRow, Change, GatewayRow, Migration, Page, RouteDetail, Rollouts } from '../src/api/types';
+import type { CertificateRow, Change, GatewayDetail, GatewayRow, Migration, Page, RouteDetail, Rollouts } from '../src/api/types';
 import { button, field, preview, save, typeYaml } from './editor-steps';
 import { checkAccessibility, checkWidth, newTab, open, screenshot, settled, shows } from './support/browser';
 import { documents, httpRoute, ingress, keyPair, routePolicy, secureSite } from './support/manifests';
@@ -104,6 +104,32 @@ test('the form starts from an inherited allowlist, and its loss needs a confirma
   await tab.getByLabel('I accept the loss').check();
   await screenshot(tab, 'editor-loss');
   await save(tab, /^(Saved and live|Live on)/);
+});
+
+test('a listener shows HTTP/3, and a problem says why it has none', async (t) => {
+  const policy = (more: object) =>
+    routePolicy('ClientPolicy', 'http3', '', {
+      targetRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', name: 'soon' }],
+      http3: {},
+      ...more,
+    });
+  const tab = await newTab(t, up.url);
+  await up.write('http3.yaml', documents(policy({})));
+  await open(tab, '/gateways?q=soon');
+  await shows(rows(tab), 'HTTPS 8443, HTTP/3 8443');
+  await open(tab, '/gateways/team-a/soon');
+  await shows(tab.getByRole('list', { name: 'Listeners' }), 'HTTP/3');
+  await check(tab, 'http3');
+
+  await up.write('http3.yaml', documents(policy({ tls: { maxVersion: '1.2' } })));
+  await open(tab, '/problems?q=soon');
+  await shows(tab.getByRole('main'), 'HTTP/3 needs TLS 1.3');
+  const { gateway } = await up.get<GatewayDetail>('/gateways/team-a/soon');
+  assert.deepEqual(
+    gateway.listeners.map(({ served, http3Port }) => [served, http3Port]),
+    [[true, null]],
+  );
+  await up.write('http3.yaml', '');
 });
 
 test('a certificate that expires soon is a problem, and a form replaces it', async (t) => {

@@ -885,6 +885,10 @@ port: number,
  */
 publicPort: number,
 /**
+ * The UDP port on which it serves HTTP/3, if any.
+ */
+http3Port: number | null,
+/**
  * `None` for all hosts.
  */
 hostname: string | null,

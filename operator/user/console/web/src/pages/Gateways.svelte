@@ -14,6 +14,7 @@
   import { listQuery } from '../parts/listQuery';
   import MessagesRow from '../parts/MessagesRow.svelte';
   import PagedList from '../parts/PagedList.svelte';
+  import { portLabels } from '../parts/ports';
   import RatesCell from '../parts/RatesCell.svelte';
   import Badge from '../ui/Badge.svelte';
   import Button from '../ui/Button.svelte';
@@ -25,7 +26,7 @@
   const list = live(() => api.gateways(listQuery()));
   const namespace = $derived(router.param('namespace') || session.value.namespaces[0] || 'default');
 
-  const ports = (row: GatewayRow) => [...new Set(row.listeners.map(({ protocol, publicPort }) => `${protocol} ${publicPort}`))].join(', ');
+  const ports = (row: GatewayRow) => [...new Set(row.listeners.flatMap(portLabels))].join(', ');
   const expiries = (row: GatewayRow) => row.listeners.flatMap(({ certificates }) => certificates.map(({ notAfter }) => notAfter));
 </script>
 

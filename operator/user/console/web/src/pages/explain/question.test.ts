@@ -39,7 +39,7 @@ test('objects are read from texts', () => {
 
 test('a sample URL fits its listener', () => {
   const listener = (protocol: string, publicPort: number, hostname: string | null = null): Listener => {
-    return { name: protocol, protocol, port: publicPort, publicPort, hostname, served: true, certificates: [] };
+    return { name: protocol, protocol, port: publicPort, publicPort, http3Port: null, hostname, served: true, certificates: [] };
   };
   expect(sampleUrl([listener('HTTP', 80), listener('HTTPS', 10443, '*.b.test')], ['a.test', 'x.b.test'])).toBe('https://x.b.test:10443/');
   expect(sampleUrl([listener('HTTP', 80, '*.b.test')])).toBe('http://www.b.test/');

@@ -82,6 +82,7 @@
           <span class="aside">{item.protocol} {item.publicPort}</span>
         </div>
         <span class={['note truncate', { bad: !item.served }]} title={item.hostname}>
+          {#if item.http3Port}HTTP/3 ·{/if}
           {item.served ? (item.hostname ?? t.route.allHosts) : t.picture.notServed}
         </span>
       </li>

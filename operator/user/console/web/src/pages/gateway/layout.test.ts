@@ -32,6 +32,7 @@ function gateway(listeners: string[], routes: RouteNode[]): GatewayDetail {
         protocol: 'HTTP',
         port: 80,
         publicPort: 80,
+        http3Port: null,
         hostname: null,
         served: true,
         certificates: [],

@@ -12,6 +12,7 @@
   import HealthNotice from '../../parts/HealthNotice.svelte';
   import { routeRates } from '../../parts/judge';
   import ObjectLink from '../../parts/ObjectLink.svelte';
+  import { portLabels } from '../../parts/ports';
   import RecentChanges from '../../parts/RecentChanges.svelte';
   import TrafficChart from '../../parts/TrafficChart.svelte';
   import When from '../../parts/When.svelte';
@@ -141,10 +142,9 @@
           {#if listeners.length}
             <dt>{t.gateway.listeners}</dt>
             <dd class="row">
-              {#each listeners as { name, protocol, publicPort }, index (index)}<span class="chip" title={name}>
-                  {protocol}
-                  {publicPort}
-                </span>{/each}
+              {#each listeners as listener, index (index)}
+                <span class="chip" title={listener.name}>{portLabels(listener).join(', ')}</span>
+              {/each}
             </dd>
           {/if}
           {#if change && changed}
