@@ -74,9 +74,10 @@ impl UnownedNames {
         let names = self.changed_names(view, settings, dirty);
         let mut applications = Vec::new();
         for name in &names {
-            if self.active_holder(view, name).is_none() {
-                self.holders.remove(name);
-            }
+            match self.next_holder(view, name) {
+                Some(holder) => self.holders.insert(name.clone(), holder),
+                None => self.holders.remove(name),
+            };
             dirty.mark_parents(self.applicants.of(name).cloned());
             for key in self.with_room(name) {
                 applications.push((
@@ -270,6 +271,18 @@ impl UnownedNames {
                     .with_room(name)
                     .any(|key| self.is_held_by(view, name, key.namespace()))
         })
+    }
+
+    /// If the holder no longer wants a name, another namespace of its tenant takes over. The tenant would otherwise lose the name when
+    /// the holder is deleted or gets another tenant.
+    fn next_holder(&self, view: &Index, name: &str) -> Option<Name> {
+        let holder = self.active_holder(view, name)?;
+        let namespaces = || self.with_room(name).map(Parent::namespace);
+        if view.has_waiting_ingresses(holder) || namespaces().any(|other| other == *holder) {
+            return Some(holder.clone());
+        }
+        let next = namespaces().find(|other| self.is_held_by(view, name, other));
+        next.map(Name::from)
     }
 
     fn overlapping(&self, name: &str) -> impl Iterator<Item = String> {

@@ -240,6 +240,32 @@ fn a_host_stays_with_its_first_user_until_that_one_leaves() {
 }
 
 #[test]
+fn a_tenant_keeps_a_host_when_the_namespace_of_its_first_user_is_deleted() {
+    let mut cluster = Cluster::new(false);
+    let first = ingress("a/first", "shop.test");
+    for manifest in [
+        &tenant(""),
+        &member("a"),
+        &member("b"),
+        &ingress("stranger/old", "other.test"),
+        &first,
+        &ingress("b/second", "shop.test"),
+        &ingress("stranger/old", "shop.test"),
+    ] {
+        cluster.apply(manifest);
+    }
+    assert_eq!(cluster.served(), "a/first b/second");
+    cluster.delete(&first);
+    cluster.delete(&member("a"));
+    cluster.apply(&annotated(
+        "stranger/old",
+        "shop.test",
+        "proxy-body-size: 3m",
+    ));
+    cluster.expect_also_after_restart("b/second");
+}
+
+#[test]
 fn the_draft_of_a_successor_takes_over_its_host() {
     for namespace in ["a", "b"] {
         let mut cluster = Cluster::new(false);
