@@ -57,11 +57,37 @@ impl Index {
     }
 
     /// Names of the Tenants that select a namespace. The first one owns it.
+    ///
+    /// A namespace without a manifest has the same Tenants before its first object and after its last one. Otherwise, its first route would
+    /// skip the stage of its tenant, and a rollback of the tenant would omit the deleted objects.
     pub fn tenants_selecting(&self, namespace: &str) -> impl Iterator<Item = &str> {
-        self.tenants
-            .by_namespace
-            .of(namespace)
-            .map(|(_, name)| name.as_str())
+        let mut linked = self.linked_tenants(namespace).peekable();
+        let is_unknown = linked.peek().is_none()
+            && !self.tenants.objects.is_empty()
+            && !namespace.is_empty()
+            && !self.tenants.namespaces.contains_key(namespace);
+        let found = match is_unknown {
+            true => self.evaluate_selectors(namespace, &self.labels_of(namespace)),
+            false => Vec::new(),
+        };
+        linked.chain(found.into_iter().map(|tenant| tenant.meta.name.as_str()))
+    }
+
+    fn linked_tenants(&self, namespace: &str) -> impl Iterator<Item = &str> + use<'_> {
+        let claimants = self.tenants.by_namespace.of(namespace);
+        claimants.map(|(_, name)| name.as_str())
+    }
+
+    /// The Tenants that select a namespace with these labels, the oldest first. Cost: O(Tenants that require one of the labels, or none).
+    fn evaluate_selectors(&self, namespace: &str, labels: &BTreeSet<Label>) -> Vec<&Arc<Tenant>> {
+        let candidates = labels
+            .iter()
+            .flat_map(|label| self.tenants.by_required_label.of(label))
+            .chain(&self.tenants.without_required_label)
+            .filter_map(|name| self.tenant(name));
+        let mut found = Vec::from_iter(candidates.filter(|tenant| self.selects(tenant, namespace)));
+        found.sort_by_key(|&tenant| (tenant.meta.created_at, &tenant.meta.name));
+        found
     }
 
     /// The namespaces that a Tenant selects, including those that an older Tenant owns.
@@ -142,7 +168,7 @@ impl Index {
         }
     }
 
-    /// A namespace without a manifest ends with its last object. In a cluster, the deletions of its objects can arrive after its own.
+    /// A namespace without a manifest ends with its last object. That includes a deleted Namespace whose objects are deleted later.
     pub(crate) fn forget_namespace_if_unused(&mut self, namespace: &str, dirty: &mut Dirty) {
         let is_known = self.tenants.namespaces.contains_key(namespace);
         if is_known && self.namespace(namespace).is_none() && !self.has_objects_in(namespace) {
@@ -150,24 +176,20 @@ impl Index {
         }
     }
 
-    /// Evaluates the selectors of the Tenants for a namespace, or forgets it. Cost: O(Tenants that require one of its labels, or none).
+    /// Evaluates the selectors of the Tenants for a namespace, or forgets it.
     pub(crate) fn select_tenants(&mut self, namespace: &str, exists: bool, dirty: &mut Dirty) {
         let claimants = self.claimants_of(namespace);
         let namespace = namespace.to_owned();
         let before = self
-            .tenants_selecting(&namespace)
+            .linked_tenants(&namespace)
             .filter_map(|name| self.tenant(name));
         let before = before.map(|tenant| (Arc::clone(tenant), false));
         let labels = match exists {
             true => self.labels_of(&namespace),
             false => BTreeSet::new(),
         };
-        let after = labels
-            .iter()
-            .flat_map(|label| self.tenants.by_required_label.of(label))
-            .chain(&self.tenants.without_required_label)
-            .filter_map(|name| self.tenant(name))
-            .filter(|tenant| exists && self.selects(tenant, &namespace));
+        let after = self.evaluate_selectors(&namespace, &labels);
+        let after = after.into_iter().filter(|_| exists);
         let changes: Vec<_> = before
             .chain(after.map(|tenant| (Arc::clone(tenant), true)))
             .collect();
@@ -192,9 +214,7 @@ impl Index {
 
     /// Translation depends on all Tenants that select a namespace, because it can use their hostnames.
     fn claimants_of(&self, namespace: &str) -> Vec<String> {
-        self.tenants_selecting(namespace)
-            .map(str::to_owned)
-            .collect()
+        self.linked_tenants(namespace).map(str::to_owned).collect()
     }
 
     fn selects(&self, tenant: &Tenant, namespace: &str) -> bool {

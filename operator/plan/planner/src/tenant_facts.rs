@@ -26,7 +26,7 @@ impl Planner {
 
     /// The owner of each namespace that a Tenant selects, if one has changed since the last call.
     pub fn take_changed_owners(&mut self) -> Option<BTreeMap<String, TenantId>> {
-        // A follower plans nothing, so it takes the changes here.
+        // Changes that no plan has taken yet. The next plan then compares all tenants.
         if !self.versions.take_moved_namespaces().is_empty() {
             (self.tenancy.owners_changed, self.tenancy.settings_changed) = (true, true);
         }

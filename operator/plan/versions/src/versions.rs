@@ -215,7 +215,7 @@ impl Versions {
     /// Frees memory that is no longer needed. Call it regularly, on each replica.
     pub fn compact(&mut self, committed: &RoutingSnapshot, leads: bool) {
         self.specs.compact(committed, leads);
-        // Only a plan takes these, and the first plan of a new leader compares all tenants.
+        // Only a leader takes these, and its first plan compares all tenants.
         if !leads {
             self.changed_tenants.clear();
             self.moved_namespaces.clear();

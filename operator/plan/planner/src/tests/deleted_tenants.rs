@@ -97,7 +97,7 @@ fn no_order_of_deletions_leaves_a_trace() {
 }
 
 #[test]
-fn a_namespace_keeps_its_tenant_until_its_last_object_is_deleted() {
+fn a_namespace_ends_with_its_last_object_and_keeps_its_tenant() {
     let by_name = "
 apiVersion: shardway.dev/v1alpha1
 kind: Tenant
@@ -110,10 +110,15 @@ spec: {namespaces: {matchLabels: {kubernetes.io/metadata.name: team}}}
         let mut keys = Vec::from_iter(objects("").iter().map(Event::key));
         keys.rotate_left(last + 1);
         for key in keys {
-            let tenant = world.planner.index().tenant_of("team");
-            assert_eq!(tenant, api::TenantId::Tenant("owner".into()), "{key}");
+            let selected = world.planner.index().selected_namespaces("owner");
+            assert_eq!(Vec::from_iter(selected), ["team"], "{key}");
             world.change(vec![Event::Delete(key)]);
         }
-        assert_eq!(world.planner.index().namespace_names().count(), 0);
+        let index = world.planner.index();
+        assert_eq!(index.namespace_names().count(), 0);
+        assert_eq!(
+            index.tenant_of("team"),
+            api::TenantId::Tenant("owner".into())
+        );
     }
 }

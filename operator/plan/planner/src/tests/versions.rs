@@ -722,6 +722,17 @@ fn the_preview_of_a_rollback_has_the_objects_of_another_rollback() {
 }
 
 #[test]
+fn the_first_object_of_a_namespace_completes_the_batch_of_its_tenant() {
+    let tenant = "{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: acme},
+      spec: {namespaces: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [team, new]}]}}}";
+    let mut leader = Leader::new(&[tenant]);
+    leader.apply(&in_batch(&shop("v2")));
+    assert_eq!(leader.state(), "v1 BatchIncomplete");
+    leader.apply(&in_batch(&shop("v2")).replace("namespace: team", "namespace: new"));
+    assert_eq!(leader.state(), "v2");
+}
+
+#[test]
 fn after_a_restore_the_object_of_another_tenant_completes_no_batch() {
     let Leader(mut world, ..) = Leader::new(&[]);
     let delta = api_snapshot::Delta {
