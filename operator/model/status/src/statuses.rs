@@ -62,6 +62,7 @@ impl Statuses {
             }
             None => {
                 self.current.remove(key);
+                self.set_gateways.remove(key);
                 self.failing.remove(key);
                 self.replaced.remove(key);
             }
