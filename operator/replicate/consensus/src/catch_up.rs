@@ -22,17 +22,17 @@ impl CatchUp {
         bytes_max: 0,
     };
 
-    /// Returns the index through which the contiguous `entries` can be discarded when a snapshot covers
-    /// `snapshot_index`.
+    /// Returns the index through which the contiguous `entries` can be discarded when the state includes those through
+    /// `applied`.
     ///
     /// Cost: O(retained entries).
-    pub(crate) fn discard_through(self, entries: &[Entry], snapshot_index: u64) -> u64 {
-        let covered = entries.partition_point(|entry| entry.index <= snapshot_index);
-        let mut through = snapshot_index;
+    pub(crate) fn discard_through(self, entries: &[Entry], applied: u64) -> u64 {
+        let covered = entries.partition_point(|entry| entry.index <= applied);
+        let mut through = applied;
         let mut bytes = 0;
         for entry in entries[..covered].iter().rev() {
             bytes += entry.data.len() as u64 + 64;
-            if snapshot_index - entry.index >= self.entries_max || bytes > self.bytes_max {
+            if applied - entry.index >= self.entries_max || bytes > self.bytes_max {
                 break;
             }
             through = entry.index - 1;

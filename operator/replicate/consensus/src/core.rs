@@ -254,7 +254,7 @@ impl Core {
         self.raw.mut_store().compact(index, catch_up);
     }
 
-    /// Returns the last index that only a snapshot contains.
+    /// Returns the last index that is no longer in memory.
     pub(crate) fn compacted_index(&self) -> u64 {
         self.raw.store().compacted_index()
     }

@@ -127,7 +127,7 @@ impl Core {
     }
 
     /// Returns the last index that all members have acknowledged, or `None` if this node is not the leader.
-    pub(crate) fn least_matched(&self) -> Option<u64> {
+    pub(crate) fn min_matched_index(&self) -> Option<u64> {
         let members = self.raw.raft.prs().iter();
         let matched = members.map(|(_, progress)| progress.matched);
         matched.min().filter(|_| self.is_leader())

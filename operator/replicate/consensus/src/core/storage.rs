@@ -20,8 +20,8 @@ pub(super) struct MemoryStorage {
     /// The last entry before `entries`.
     compacted: EntryId,
     entries: Vec<Entry>,
-    /// The highest `index` of [`MemoryStorage::compact`], so that a node at rest does not count its entries again.
-    discardable: u64,
+    /// The highest `index` of [`MemoryStorage::compact`], which does nothing until its `index` rises.
+    last_compact_index: u64,
     /// For a follower that needs entries through `compacted`. Set on request; only one follower gets it.
     snapshot: RefCell<Option<Snapshot>>,
     snapshot_requested: Cell<bool>,
@@ -69,7 +69,7 @@ impl MemoryStorage {
             members,
             compacted,
             entries,
-            discardable: 0,
+            last_compact_index: 0,
             snapshot: RefCell::default(),
             snapshot_requested: Cell::new(false),
         }
@@ -84,7 +84,7 @@ impl MemoryStorage {
         self.members = (index, members);
     }
 
-    /// Returns the last index that only a snapshot contains.
+    /// Returns the last index that is no longer in memory.
     pub(super) fn compacted_index(&self) -> u64 {
         self.compacted.index
     }
@@ -132,10 +132,10 @@ impl MemoryStorage {
 
     /// Discards the entries through `index`, except those in `catch_up`.
     pub(super) fn compact(&mut self, index: u64, catch_up: CatchUp) {
-        if index <= self.discardable {
+        if index <= self.last_compact_index {
             return;
         }
-        self.discardable = index;
+        self.last_compact_index = index;
         let index = catch_up.discard_through(&self.entries, index);
         if let Ok(term) = self.term(index)
             && index > self.compacted.index

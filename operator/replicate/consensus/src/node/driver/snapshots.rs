@@ -26,8 +26,8 @@ pub(super) struct Saving {
 }
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
-    /// Saves a snapshot and compacts the log if it has grown enough, if the state machine asks for it, or if the disk is full. After an
-    /// error, the log on disk keeps all entries.
+    /// Saves a snapshot and compacts the log on disk if it has grown enough, if the state machine asks for it, or if the disk is full. After an
+    /// error, that log keeps all entries.
     ///
     /// Proposals wait only in the last two cases: the state must not change meanwhile, or no proposal fits.
     pub(super) fn compact_if_due(&mut self) {
@@ -80,7 +80,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         self.saving.is_some()
     }
 
-    /// Waits for the snapshot that another thread writes, if any, and compacts the log.
+    /// Waits for the snapshot that another thread writes, if any, and compacts the log on disk.
     fn finish_saving(&mut self) {
         let Some(saving) = self.saving.take() else {
             return;
@@ -97,8 +97,8 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         self.record_saving(saving.index, saving.started, saved);
     }
 
-    /// Frees applied entries in memory, except the newest ones. A leader keeps those that a member lacks, until the next snapshot on disk:
-    /// a member that is installing a snapshot would otherwise need the next one at once.
+    /// Frees applied entries in memory, except the newest ones. A leader also keeps those that a member lacks, back to its last attempt
+    /// to save a snapshot. A member that installs a snapshot during a burst of changes would otherwise need the next one at once.
     pub(super) fn free_entries(&mut self) {
         let catch_up = if self.core.members().count() > 1 {
             CatchUp {
@@ -109,9 +109,13 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             CatchUp::NONE
         };
         let applied = self.snapshot_id().index;
-        let everywhere = self.core.least_matched().unwrap_or(applied).min(applied);
+        let on_all_members = self
+            .core
+            .min_matched_index()
+            .unwrap_or(applied)
+            .min(applied);
         self.core
-            .compact(everywhere.max(self.snapshot_index), catch_up);
+            .compact(on_all_members.max(self.snapshot_index), catch_up);
     }
 
     fn record_saving(&mut self, index: u64, started: Instant, saved: Result<u64, StoreError>) {
