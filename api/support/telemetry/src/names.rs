@@ -147,7 +147,7 @@ metrics! {
     POLICY_EVENTS = "shardway_proxy_policy_events", "shardway.proxy.policy.events", "{event}",
         "What policies did beside refusing requests, by event: authorizer_cache_full, authorizer_cache_hit, authorizer_skipped (onFailure: Allow), buckets_full (a new key of a rate limit got no bucket), compression_skipped (no memory or CPU), counts_lost and counts_refused (datagrams between shards), error_page_failed (the backend of a page did not answer), health_check_failed, health_check_skipped, identities_full (a valid credential was not cached), issuer_dropped, issuer_failed, issuer_fetched, password_checked, processor_busy (too many calls of a tenant waited for a processor), processor_skipped (it failed, and the request passed), refresh_unshared (no other shard answered, so this one has called the issuer itself), refreshes_full (no memory to renew an access token), token_refreshed.";
     PROCESSOR_REFUSALS = "shardway_proxy_processor_refusals", "shardway.proxy.processor.refusals", "{request}",
-        "Requests and responses for which a processor of a SecurityPolicy has sent its own answer, by tenant, gateway and mode: enforce, observe.";
+        "Requests and responses for which a processor of a SecurityPolicy has sent its own response, such as a 403 or a redirect, by tenant, gateway and mode: enforce, observe.";
     RATE_LIMIT_EXCEEDED = "shardway_proxy_rate_limit_exceeded", "shardway.proxy.rate_limit.exceeded", "{request}",
         "Requests above a rate limit of a TrafficPolicy, by tenant, gateway and mode: enforce, observe.";
     RATE_LIMIT_KEYS = "shardway_proxy_rate_limit_keys", "shardway.proxy.rate_limit.keys", "{key}",

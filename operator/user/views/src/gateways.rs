@@ -197,7 +197,7 @@ fn routes_in<'o>(
     routes.filter(move |route| scope.contains(&route.namespace))
 }
 
-/// Whether a listener serves HTTP/3 if its port does.
+/// Whether the protocol of a listener, and its settings for TLS and ALPN, allow HTTP/3.
 fn permits_http3(listener: &ListenerSpec) -> bool {
     let mut fields = listener.client_settings.iter().map(|of| &of.field);
     listener.protocol == ListenerProtocol::Https

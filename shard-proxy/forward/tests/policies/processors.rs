@@ -18,7 +18,7 @@ use crate::site::{
 };
 use crate::support::{block_on, entries, http2, listener, refusing, wait_for};
 
-/// Those of enforced processors, and of those that observe.
+/// Refusals by enforced processors, and by those that observe.
 fn refusals(site: &Site) -> [u64; 2] {
     ["enforce", "observe"].map(|mode| site.shard.counter(names::PROCESSOR_REFUSALS, mode))
 }
