@@ -728,7 +728,9 @@ fn the_first_object_of_a_namespace_completes_the_batch_of_its_tenant() {
     let mut leader = Leader::new(&[tenant]);
     leader.apply(&in_batch(&shop("v2")));
     assert_eq!(leader.state(), "v1 BatchIncomplete");
-    leader.apply(&in_batch(&shop("v2")).replace("namespace: team", "namespace: new"));
+    let filter = "{apiVersion: shardway.dev/v1alpha1, kind: RouteFilter, metadata: {name: rewrite, namespace: team},
+      spec: {pathRewrite: {pattern: a, substitution: /b}}}";
+    leader.apply(&in_batch(filter).replace("namespace: team", "namespace: new"));
     assert_eq!(leader.state(), "v2");
 }
 
