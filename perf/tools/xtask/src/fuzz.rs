@@ -19,6 +19,15 @@ const INSTRUMENTATION: &[&str] = &[
     "-Coverflow-checks",
 ];
 
+const TARGETS: [&str; 6] = [
+    "hello",
+    "http3",
+    "log",
+    "manifests",
+    "processor",
+    "snapshot",
+];
+
 /// Size of the committed inputs of one target. The shortest ones stay.
 const KEPT_BYTES_MAX: usize = 128 * 1024;
 
@@ -26,7 +35,7 @@ const KEPT_BYTES_MAX: usize = 128 * 1024;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
     /// Decoder
-    #[arg(value_parser = ["hello", "log", "manifests", "processor", "snapshot"])]
+    #[arg(value_parser = TARGETS)]
     name: String,
     /// Seconds to search
     #[arg(long, default_value_t = 600)]
@@ -122,4 +131,24 @@ fn build() -> Result<PathBuf, String> {
         .env("RUSTFLAGS", INSTRUMENTATION.join(" "));
     run(command)?;
     Ok(folder.join(triple).join("release/shardway-fuzz"))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+
+    use std::ffi::OsString;
+
+    use super::*;
+
+    #[test]
+    fn each_target_with_inputs_can_be_fuzzed() {
+        let files = fs::read_dir(root().join("perf/tests/fuzz/inputs")).unwrap();
+        let mut names = Vec::from_iter(files.map(|file| file.unwrap().file_name()));
+        names.sort();
+        assert_eq!(
+            names,
+            TARGETS.map(|name| OsString::from(format!("{name}.txt")))
+        );
+    }
 }
