@@ -257,11 +257,8 @@ fn a_tenant_keeps_a_host_when_the_namespace_of_its_first_user_is_deleted() {
     assert_eq!(cluster.served(), "a/first b/second");
     cluster.delete(&first);
     cluster.delete(&member("a"));
-    cluster.apply(&annotated(
-        "stranger/old",
-        "shop.test",
-        "proxy-body-size: 3m",
-    ));
+    // A new applicant makes the operator decide about the host again.
+    cluster.apply(&ingress("late/new", "shop.test"));
     cluster.expect_also_after_restart("b/second");
 }
 
