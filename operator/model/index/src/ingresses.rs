@@ -27,7 +27,8 @@ pub(crate) struct Ingresses {
     pub(crate) objects: BTreeMap<ObjectKey, Box<Ingress>>,
     pub(crate) classes: BTreeMap<ObjectKey, IngressClass>,
     rights: Option<HostRights>,
-    waiting_namespaces: BTreeSet<Name>,
+    /// The hosts whose conversion waits, by namespace.
+    waiting_hosts: BTreeMap<Name, BTreeSet<String>>,
     /// Bound: the objects of one batch.
     changed_inputs: BTreeSet<ObjectKey>,
 }
@@ -76,14 +77,20 @@ impl Index {
             .or_else(|| self.rejected(key)?.ingress.as_deref())
     }
 
-    /// Sets the namespaces in which derived Gateways are missing, because their conversion waits. Translate all Gateways next.
-    pub fn set_waiting_namespaces(&mut self, namespaces: BTreeSet<Name>) {
-        self.ingresses.waiting_namespaces = namespaces;
+    /// Sets the hosts of each namespace whose derived Gateways are missing, because their conversion waits. Translate all Gateways next.
+    pub fn set_waiting_hosts(&mut self, hosts: BTreeMap<Name, BTreeSet<String>>) {
+        self.ingresses.waiting_hosts = hosts;
     }
 
-    /// See [`Index::set_waiting_namespaces`].
+    /// See [`Index::set_waiting_hosts`].
     pub fn has_waiting_ingresses(&self, namespace: &Name) -> bool {
-        self.ingresses.waiting_namespaces.contains(namespace)
+        self.ingresses.waiting_hosts.contains_key(namespace)
+    }
+
+    /// The namespaces with a waiting Ingress for a host. Cost: O(namespaces with waiting Ingresses).
+    pub fn namespaces_waiting_for<'a>(&'a self, host: &'a str) -> impl Iterator<Item = &'a str> {
+        let waiting = self.ingresses.waiting_hosts.iter();
+        waiting.filter_map(move |(namespace, hosts)| hosts.contains(host).then_some(&**namespace))
     }
 
     /// The keys of the valid Ingresses in one namespace, or in all.

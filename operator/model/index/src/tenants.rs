@@ -86,7 +86,7 @@ impl Index {
             .chain(&self.tenants.without_required_label)
             .filter_map(|name| self.tenant(name));
         let mut found = Vec::from_iter(candidates.filter(|tenant| self.selects(tenant, namespace)));
-        found.sort_by_key(|&tenant| (tenant.meta.created_at, &tenant.meta.name));
+        found.sort_by_cached_key(|tenant| claimant(tenant));
         found
     }
 
@@ -184,12 +184,10 @@ impl Index {
             .linked_tenants(&namespace)
             .filter_map(|name| self.tenant(name));
         let before = before.map(|tenant| (Arc::clone(tenant), false));
-        let labels = match exists {
-            true => self.labels_of(&namespace),
-            false => BTreeSet::new(),
-        };
-        let after = self.evaluate_selectors(&namespace, &labels);
-        let after = after.into_iter().filter(|_| exists);
+        let labels = exists.then(|| self.labels_of(&namespace));
+        let after = labels
+            .iter()
+            .flat_map(|labels| self.evaluate_selectors(&namespace, labels));
         let changes: Vec<_> = before
             .chain(after.map(|tenant| (Arc::clone(tenant), true)))
             .collect();
@@ -199,6 +197,7 @@ impl Index {
         if self.claimants_of(&namespace) != claimants {
             dirty.namespaces.insert(namespace.clone());
         }
+        let labels = labels.unwrap_or_default();
         let old_labels = self
             .tenants
             .namespaces

@@ -218,12 +218,12 @@ impl Served {
             self.is_level_too_low ^= true;
             self.outdated.extend(self.sites.values().flatten().cloned());
         }
-        index.set_waiting_namespaces(
-            self.waiting()
-                .into_iter()
-                .map(|key| key.namespace)
-                .collect(),
-        );
+        let mut waiting = BTreeMap::<_, BTreeSet<_>>::new();
+        for (ingress, site) in self.waiting_sites() {
+            let hosts = waiting.entry(ingress.namespace.clone()).or_default();
+            hosts.insert(site.host.clone());
+        }
+        index.set_waiting_hosts(waiting);
     }
 
     /// A served Ingress, if this format level is too low for it.
@@ -242,16 +242,20 @@ impl Served {
     /// The Ingresses that are not converted, and the Gateways that their hosts can have. Cost: O(Ingresses).
     pub fn waiting(&self) -> BTreeSet<ObjectKey> {
         let mut objects = BTreeSet::new();
-        for (ingress, sites) in &self.sites {
-            for site in sites.iter().filter(|site| self.is_waiting(site)) {
-                objects.insert(ingress.clone());
-                objects.extend(
-                    [gateway_name, spare_gateway_name]
-                        .map(|name| Kind::Gateway.object(&ingress.namespace, &name(&site.host))),
-                );
-            }
+        for (ingress, site) in self.waiting_sites() {
+            objects.insert(ingress.clone());
+            objects.extend(
+                [gateway_name, spare_gateway_name]
+                    .map(|name| Kind::Gateway.object(&ingress.namespace, &name(&site.host))),
+            );
         }
         objects
+    }
+
+    fn waiting_sites(&self) -> impl Iterator<Item = (&ObjectKey, &Site)> {
+        let all = self.sites.iter();
+        all.flat_map(|(ingress, sites)| sites.iter().map(move |site| (ingress, site)))
+            .filter(|(_, site)| self.is_waiting(site))
     }
 
     fn is_waiting(&self, site: &Site) -> bool {

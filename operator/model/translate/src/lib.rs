@@ -96,4 +96,4 @@ pub use settings::Settings;
 pub use shared_address::ANY_HOST;
 pub use tenant::TenantSettings;
 pub use translation::{Translation, policies_of_gateway};
-pub use unowned_names::ReservedNames;
+pub use unowned_names::{NameHolder, ReservedNames};

@@ -254,10 +254,18 @@ pub(crate) struct Claims {
     claimants: BTreeMap<Claim, BTreeSet<Claimant>>,
     by_member: BTreeMap<MemberPart, (Timestamp, BTreeSet<Claim>)>,
     /// The committed hostnames of the Gateways that this leader has not translated yet.
-    pub(crate) restored: BTreeMap<MemberPart, BTreeSet<String>>,
+    restored: BTreeMap<MemberPart, BTreeSet<String>>,
 }
 
 impl Claims {
+    /// Sets the committed hostnames. A follower has translated without them, so its other claims were never served.
+    pub(crate) fn restore(&mut self, mut committed: BTreeMap<MemberPart, BTreeSet<String>>) {
+        for member in self.by_member.keys() {
+            committed.entry(member.clone()).or_default();
+        }
+        self.restored = committed;
+    }
+
     pub(crate) fn has(&self, member: &MemberPart, hostname: &str) -> bool {
         self.by_member
             .get(member)

@@ -13,7 +13,7 @@ mod first_use;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::Name;
+use api::{Name, TenantId};
 use operator_index::{Dirty, Index, Multimap, Parent};
 
 pub(crate) use self::first_use::RESERVED_DAYS;
@@ -34,9 +34,26 @@ pub(crate) struct UnownedNames {
     touched: BTreeSet<String>,
     /// For each wildcard, the wanted or reserved names that it covers.
     narrower: Multimap<String, String>,
-    /// For each name, a namespace of the tenant that holds it.
-    pub(crate) holders: BTreeMap<String, Name>,
+    pub(crate) holders: BTreeMap<String, NameHolder>,
     pub(crate) reservations: Reservations,
+}
+
+/// Who holds a hostname that no Tenant owns.
+#[derive(Debug)]
+pub struct NameHolder {
+    /// A namespace that uses the name. All namespaces of its tenant can use the name too.
+    pub namespace: Name,
+    /// The tenant of that namespace at the last decision. If the namespace leaves, this tenant keeps the name for its other namespaces.
+    pub last_tenant: TenantId,
+}
+
+impl NameHolder {
+    fn new(view: &Index, namespace: &str) -> Self {
+        Self {
+            namespace: namespace.into(),
+            last_tenant: view.tenant_of(namespace),
+        }
+    }
 }
 
 /// The names of an object that had a holder before [`UnownedNames::offer`].
@@ -47,7 +64,7 @@ impl UnownedNames {
     pub(crate) fn is_held_by(&self, view: &Index, name: &str, namespace: &str) -> bool {
         self.holders
             .get(name)
-            .is_some_and(|holder| view.tenant_of(holder) == view.tenant_of(namespace))
+            .is_some_and(|holder| view.tenant_of(&holder.namespace) == view.tenant_of(namespace))
     }
 
     /// Whether an object applies for a name.
@@ -92,11 +109,12 @@ impl UnownedNames {
         let platform = settings.platform_namespace();
         for (is_stranger, _, namespace, name) in applications {
             let gets_name = match self.holders.contains_key(name) {
-                true => !is_stranger && !self.is_held_by(view, name, &namespace),
+                true => !is_stranger && self.can_displace(view, name, &namespace),
                 false => !is_stranger || self.is_free(view, platform, name, &namespace),
             };
             if gets_name {
-                self.holders.insert(name.clone(), namespace);
+                self.holders
+                    .insert(name.clone(), NameHolder::new(view, &namespace));
             }
         }
         self.touched = names;
@@ -110,7 +128,8 @@ impl UnownedNames {
             wanted.partition(|name| self.holders.contains_key(name));
         for name in others {
             if self.is_free(view, settings.platform_namespace(), &name, key.namespace()) {
-                self.holders.insert(name, key.namespace().into());
+                self.holders
+                    .insert(name, NameHolder::new(view, key.namespace()));
             }
         }
         HeldBefore(held)
@@ -220,7 +239,7 @@ impl UnownedNames {
         // The administrator has moved the name. It does not return when the Tenant no longer lists it.
         if let Some(owner) = view
             .hostname_owner(name)
-            .map(|owner| api::TenantId::Tenant(owner.into()))
+            .map(|owner| TenantId::Tenant(owner.into()))
             && self
                 .reservations
                 .by_name
@@ -263,9 +282,10 @@ impl UnownedNames {
         both
     }
 
-    /// The holder, if its tenant still wants the name or may want it.
+    /// The namespace of the holder, if its current tenant still wants the name or may want it.
     fn active_holder(&self, view: &Index, name: &str) -> Option<&Name> {
-        self.holders.get(name).filter(|holder| {
+        let holder = self.holders.get(name).map(|holder| &holder.namespace);
+        holder.filter(|holder| {
             view.has_waiting_ingresses(holder)
                 || self
                     .with_room(name)
@@ -273,16 +293,32 @@ impl UnownedNames {
         })
     }
 
-    /// If the holder no longer wants a name, another namespace of its tenant takes over. The tenant would otherwise lose the name when
-    /// the holder is deleted or gets another tenant.
-    fn next_holder(&self, view: &Index, name: &str) -> Option<Name> {
-        let holder = self.active_holder(view, name)?;
-        let namespaces = || self.with_room(name).map(Parent::namespace);
-        if view.has_waiting_ingresses(holder) || namespaces().any(|other| other == *holder) {
-            return Some(holder.clone());
-        }
-        let next = namespaces().find(|other| self.is_held_by(view, name, other));
-        next.map(Name::from)
+    /// A name stays with its tenant while one of the tenant's namespaces wants it. Otherwise, it follows its namespace to another tenant,
+    /// so that a new or renamed Tenant keeps the names of its namespaces.
+    fn next_holder(&self, view: &Index, name: &str) -> Option<NameHolder> {
+        let holder = self.holders.get(name)?;
+        // The aliases of a waiting Ingress are not known, so it may want any name that its namespace holds.
+        let may_want = view.has_waiting_ingresses(&holder.namespace);
+        let namespace_in = |tenant: &TenantId| {
+            let namespaces = may_want.then_some(&*holder.namespace).into_iter();
+            namespaces
+                .chain(self.with_room(name).map(Parent::namespace))
+                .chain(view.namespaces_waiting_for(name))
+                .find(|namespace| view.tenant_of(namespace) == *tenant)
+        };
+        let next = namespace_in(&holder.last_tenant)
+            .or_else(|| namespace_in(&view.tenant_of(&holder.namespace)))?;
+        Some(NameHolder::new(view, next))
+    }
+
+    /// Whether an object with priority gets a name that has a holder. A namespace that has left its tenant still serves the name, and so
+    /// has priority, but the reservation stays with the tenant.
+    fn can_displace(&self, view: &Index, name: &str, namespace: &str) -> bool {
+        let is_reserved = |holder: &NameHolder| {
+            view.hostname_owner(name).is_none()
+                && self.is_reserved_for(view, name, &holder.namespace)
+        };
+        !self.is_held_by(view, name, namespace) && !self.holders.get(name).is_some_and(is_reserved)
     }
 
     fn overlapping(&self, name: &str) -> impl Iterator<Item = String> {

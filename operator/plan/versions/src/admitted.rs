@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::ListenerOwner;
 use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
+use api::{ListenerOwner, Name};
 use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_index::Parent;
-use operator_translate::{AdmittedListeners, QuotaObject};
+use operator_translate::{AdmittedListeners, NameHolder, QuotaObject};
 
 use crate::versions::Versions;
 
@@ -39,7 +39,9 @@ impl Versions {
                 .and_then(|spec| spec.sharing.as_ref()?.front())
                 .is_some();
             let is_ingress_host = self.index.gateway_with_host_rights(gateway).is_some()
-                || spec.is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
+                || spec
+                    .as_ref()
+                    .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
             hostnames
                 .entry((gateway.clone(), ListenerOwner::Gateway))
                 .or_default();
@@ -69,9 +71,26 @@ impl Versions {
                                     .hostname
                                     .as_deref()
                                     .unwrap_or(operator_translate::ANY_HOST);
+                                let namespace: Name =
+                                    Parent::of_owner(gateway, &key.owner).namespace().into();
+                                // The namespace can have left its tenant while no operator ran. A ListenerSet has no committed tenant.
+                                let tenant = match key.owner {
+                                    ListenerOwner::Gateway => {
+                                        spec.as_ref().map(|spec| &spec.tenant)
+                                    }
+                                    _ => reservations
+                                        .get(name)
+                                        .map(|reservation| &reservation.tenant),
+                                };
+                                let last_tenant = tenant
+                                    .cloned()
+                                    .unwrap_or_else(|| self.index.tenant_of(&namespace));
                                 holders.insert(
                                     name.to_owned(),
-                                    Parent::of_owner(gateway, &key.owner).namespace().into(),
+                                    NameHolder {
+                                        namespace,
+                                        last_tenant,
+                                    },
                                 );
                             }
                             hostnames

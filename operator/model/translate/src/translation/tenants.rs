@@ -36,11 +36,11 @@ impl Translation {
         &mut self,
         committed: BTreeMap<(GatewayKey, ListenerOwner), BTreeSet<String>>,
     ) {
-        self.claims.restored = committed;
+        self.claims.restore(committed);
     }
 
-    /// Sets the namespace of each committed hostname on a shared address. If no Tenant owns the name, that namespace keeps it.
-    pub fn restore_name_holders(&mut self, committed: BTreeMap<String, api::Name>) {
+    /// Sets the holder of each committed hostname on a shared address. If no Tenant owns the name, that holder keeps it.
+    pub fn restore_name_holders(&mut self, committed: BTreeMap<String, crate::NameHolder>) {
         self.unowned_names.holders = committed;
     }
 

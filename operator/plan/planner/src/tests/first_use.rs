@@ -114,6 +114,40 @@ fn a_served_name_stays_when_its_tenant_no_longer_lists_it() {
 }
 
 #[test]
+fn a_tenant_keeps_a_name_when_one_of_its_namespaces_leaves() {
+    let namespace = |name: &str, tenant: &str| {
+        format!(
+            "\n---\n{{apiVersion: v1, kind: Namespace, metadata: {{name: {name}, labels: {{tenant: {tenant}}}}}}}"
+        )
+    };
+    let selecting = |name: &str| {
+        tenant(name, "otherHostnames: FirstUse").replace("kubernetes.io/metadata.name", "tenant")
+    };
+    // A name has one listener on each port.
+    let two_ports = SHARED_ADDRESS.replace(
+        "listeners: [",
+        "listeners: [{name: other, port: 8080, protocol: HTTP, hostname: '*.gw.test'}, ",
+    );
+    let domains =
+        domain("a", "shop.test") + &domain("b", "shop.test").replace("port: 80", "port: 8080");
+    for (leaving, staying) in [("a", "b"), ("b", "a")] {
+        let mut world = World::new(&tenants());
+        restart(&mut world, 0, "");
+        let objects = [
+            selecting("a"),
+            selecting("b"),
+            namespace("a", "a"),
+            namespace("b", "a"),
+        ];
+        world.change(events(&two_ports));
+        world.change(events(&(objects.concat() + &domains)));
+        assert_eq!(users(&world, "shop.test"), "ab");
+        world.change(events(&namespace(leaving, "b")));
+        assert_eq!(users(&world, "shop.test"), staying);
+    }
+}
+
+#[test]
 fn a_served_name_stays_when_its_reservation_is_lost() {
     let [first, rival] = ["b", "a"].map(|namespace| domain(namespace, "shop.test"));
     let mut world = World::new(&tenants());

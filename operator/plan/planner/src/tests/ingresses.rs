@@ -65,6 +65,11 @@ impl Cluster {
     }
 
     fn restart(&mut self) {
+        self.start_follower();
+        self.world.resync(&Unread::default());
+    }
+
+    fn start_follower(&mut self) {
         self.world.planner = new_planner();
         self.world
             .planner
@@ -76,7 +81,6 @@ impl Cluster {
             .planner
             .versions_mut()
             .load(Vec::from_iter(self.objects.values().cloned()));
-        self.world.resync(&Unread::default());
     }
 
     fn entries(&self) -> Vec<(GatewayEntryKey, GatewayEntry)> {
@@ -239,27 +243,103 @@ fn a_host_stays_with_its_first_user_until_that_one_leaves() {
     cluster.expect_also_after_restart("a/old");
 }
 
-#[test]
-fn a_tenant_keeps_a_host_when_the_namespace_of_its_first_user_is_deleted() {
+/// The namespaces `a` and `b` of one tenant serve a host. An older Ingress of another tenant waits for it.
+fn with_a_host_in_two_namespaces() -> Cluster {
     let mut cluster = Cluster::new(false);
-    let first = ingress("a/first", "shop.test");
     for manifest in [
         &tenant(""),
         &member("a"),
         &member("b"),
         &ingress("stranger/old", "other.test"),
-        &first,
+        &ingress("a/first", "shop.test"),
         &ingress("b/second", "shop.test"),
         &ingress("stranger/old", "shop.test"),
     ] {
         cluster.apply(manifest);
     }
     assert_eq!(cluster.served(), "a/first b/second");
-    cluster.delete(&first);
-    cluster.delete(&member("a"));
-    // A new applicant makes the operator decide about the host again.
-    cluster.apply(&ingress("late/new", "shop.test"));
-    cluster.expect_also_after_restart("b/second");
+    cluster
+}
+
+#[test]
+fn a_tenant_keeps_a_host_when_the_namespace_of_its_first_user_is_deleted() {
+    let (first, namespace) = (ingress("a/first", "shop.test"), member("a"));
+    for order in [[&first, &namespace], [&namespace, &first]] {
+        let mut cluster = with_a_host_in_two_namespaces();
+        for manifest in order {
+            cluster.delete(manifest);
+            assert_eq!(cluster.served(), "b/second");
+        }
+        // A new applicant makes the operator decide about the host again.
+        cluster.apply(&ingress("late/new", "shop.test"));
+        cluster.expect_also_after_restart("b/second");
+    }
+}
+
+#[test]
+fn a_tenant_keeps_a_host_when_one_of_its_namespaces_leaves() {
+    for (leaving, served) in [("a", "b/second"), ("b", "a/first")] {
+        for has_leader in [true, false] {
+            let mut cluster = with_a_host_in_two_namespaces();
+            let moved = member(leaving).replace("acme", "other");
+            if has_leader {
+                cluster.apply(&moved);
+            } else {
+                let (key, event) = (key_of(&moved), read(&[moved], 1).remove(0));
+                cluster.objects.insert(key, event);
+                cluster.restart();
+            }
+            cluster.expect_also_after_restart(served);
+        }
+    }
+}
+
+#[test]
+fn a_tenant_keeps_a_host_that_waits_when_one_of_its_namespaces_leaves() {
+    for (leaving, served) in [("a", "b/second"), ("b", "a/first")] {
+        let mut cluster = with_a_host_in_two_namespaces();
+        cluster.apply(&successor("c", "shop.test"));
+        cluster.delete(&config_map(""));
+        cluster.restart();
+        cluster.apply(&member(leaving).replace("acme", "other"));
+        // A new applicant makes the operator decide about the host again.
+        cluster.apply(&successor("d", "shop.test"));
+        cluster.apply(&config_map(""));
+        cluster.expect_also_after_restart(served);
+    }
+}
+
+#[test]
+fn a_new_leader_does_not_give_a_host_to_an_older_listener_set() {
+    let mut cluster = Cluster::new(false);
+    cluster.world = World::at_level(4, &[]);
+    cluster.restart();
+    let set = "{apiVersion: gateway.networking.k8s.io/v1, kind: ListenerSet, metadata: {name: domain, namespace: a},
+        spec: {parentRef: {name: web}, listeners: [{name: http, port: 80, protocol: HTTP, hostname: shop.test}]}}";
+    for manifest in [
+        &tenant("otherHostnames: FirstUse"),
+        &member("a"),
+        "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: web, namespace: a},
+          spec: {gatewayClassName: shardway-shared, allowedListeners: {namespaces: {from: Same}}, listeners: [{name: http, port: 80, protocol: HTTP}]}}",
+        &set.replace("shop.test", "other.test"),
+        &ingress("b/first", "shop.test"),
+        set,
+    ] {
+        cluster.apply(manifest);
+    }
+    assert_eq!(cluster.served(), "b/first");
+    cluster.start_follower();
+    cluster.world.planner.versions_mut().prepare_to_lead();
+    cluster.world.resync(&Unread::default());
+    assert_eq!(cluster.served(), "b/first");
+}
+
+#[test]
+fn a_host_follows_its_namespaces_to_a_renamed_tenant() {
+    let mut cluster = with_a_host_in_two_namespaces();
+    cluster.apply(&tenant("").replace("name: acme", "name: renamed"));
+    cluster.delete(&tenant(""));
+    cluster.expect_also_after_restart("a/first b/second");
 }
 
 #[test]
