@@ -51,7 +51,8 @@ func (n namespace) propagated(field string) string {
 
 func catchBadChange(tenant namespace, shop request) time.Duration {
 	t, began := tenant.t, time.Now()
-	tenant.routeTo("missing")
+	// A missing Service would be held before its stage. A rule without backends is valid, and answers 500.
+	tenant.apply(strings.Replace(routeManifest("shop", "web"), "[{name: shop, port: 80}]", "[]", 1))
 	eventually(t, "the reason of the route", "Reverted", func() string {
 		expect(t, "a shard keeps the good version", true, strings.Contains(shop.outcomes(), "v1"))
 		return tenant.propagated("reason")

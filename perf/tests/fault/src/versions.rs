@@ -18,7 +18,7 @@ use crate::traffic;
 /// Release 0.1.0, the newest one that reads only the first format level.
 const RELEASED: &str = "fc0b116";
 /// The highest format level of this checkout.
-const HIGHEST_LEVEL: u64 = 3;
+const HIGHEST_LEVEL: u64 = api_snapshot::Level::MAX.0 as u64;
 
 /// The chart and the programs of the release. The first call builds them from the history, in cargo's folder `target`.
 pub(crate) fn released_package(root: &Path, target: &Path) -> anyhow::Result<Package> {
