@@ -19,6 +19,9 @@ use super::key::TableKey;
 /// Size of redb's page cache.
 const CACHE_BYTES: usize = 1024 * 1024;
 
+/// Fewer removed entries are not worth the syncs of a compaction.
+const REMOVED_ENTRIES_MIN: u64 = 64;
+
 /// Opens or creates a database. Tests use one that fails.
 pub(super) type Opener = Box<dyn Fn(&Path) -> Result<Database, DatabaseError> + Send>;
 
@@ -72,6 +75,36 @@ pub(super) fn write(
     guarded(|| format::write(database, pending, key))
 }
 
+/// Compacts the file when half of its entries have been removed, as when Gateways move to other shards.
+///
+/// redb only truncates free pages at the end of the file, so one page in use can keep all the others on the disk.
+pub(super) struct Compactor {
+    /// The highest number of entries since the last compaction.
+    entries_max: u64,
+}
+
+impl Compactor {
+    pub(super) fn new(database: Option<&Database>) -> Self {
+        let count = |database| guarded(|| format::count_entries(database)).ok();
+        Self {
+            entries_max: database.and_then(count).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn compact_if_sparse(&mut self, database: &mut Database) -> Result<(), Failure> {
+        guarded(|| {
+            let entries = format::count_entries(database)?;
+            self.entries_max = self.entries_max.max(entries);
+            if self.entries_max - entries >= entries.max(REMOVED_ENTRIES_MIN) {
+                // Set first, so that a compaction that fails is not repeated after each write.
+                self.entries_max = entries;
+                database.compact()?;
+            }
+            Ok(())
+        })
+    }
+}
+
 /// Runs a database operation and classifies its error.
 fn guarded<T>(run: impl FnOnce() -> Result<T, AnyError>) -> Result<T, Failure> {
     match catch_unwind(AssertUnwindSafe(run)) {
@@ -114,5 +147,10 @@ fn is_disk_failure(error: &(dyn Error + 'static)) -> bool {
         Some(redb::CommitError::Storage(error)) => Some(error),
         _ => None,
     };
-    transaction.or(table).or(commit).is_some_and(storage)
+    let compaction = match error.downcast_ref::<redb::CompactionError>() {
+        Some(redb::CompactionError::Storage(error)) => Some(error),
+        _ => None,
+    };
+    let error = transaction.or(table).or(commit).or(compaction);
+    error.is_some_and(storage)
 }

@@ -4,7 +4,10 @@ use std::error::Error;
 
 use api::{GatewayKey, Revision};
 use api_snapshot::{CommittedDelta, Epoch, GatewayDelta, Level, Op, SetHash, decode, encode};
-use redb::{Database, ReadableDatabase, ReadableTable, StorageError, Table, TableDefinition};
+use redb::{
+    Database, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table,
+    TableDefinition,
+};
 
 use super::Stored;
 use super::change::{CommittedFacts, MergedChange, PendingChanges};
@@ -130,6 +133,11 @@ pub(super) fn read(database: &Database, key: &TableKey) -> Result<Stored, AnyErr
         facts,
         gateways,
     })
+}
+
+/// The number of entries of all Gateways. redb stores it, so this reads none of them.
+pub(super) fn count_entries(database: &Database) -> Result<u64, AnyError> {
+    Ok(database.begin_read()?.open_table(ENTRIES)?.len()?)
 }
 
 /// Opens a sealed value.

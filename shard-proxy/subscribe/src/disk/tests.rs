@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -260,6 +260,39 @@ fn activated_revisions_are_stored() {
     writer.write(model.delta("a", 2, &[(4, Some(4))]));
     drop(writer);
     model.assert_stored(&open(&path).1);
+}
+
+#[test]
+fn the_file_shrinks_when_most_gateways_have_moved_away() {
+    for restarts in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("table.redb");
+        let blocks = || fs::metadata(&path).unwrap().blocks();
+        let mut writer = open(&path).0.writer().unwrap();
+        let mut model = Model::default();
+        let leaving = Vec::from_iter((0..100).map(|number| format!("g{number}")));
+        let all = Vec::from_iter((0..200).map(|key| (key, Some(key))));
+        // The pages of the second write are the last ones of the file.
+        for names in [&leaving[..], &["stays".to_owned()]] {
+            for name in names {
+                writer.write(model.full(name, 1, &all));
+            }
+            wait_for("the write", || {
+                metric(&writer, api_telemetry::names::DISK_BEHIND) == 0.0
+            });
+        }
+        if restarts {
+            drop(writer);
+            writer = open(&path).0.writer().unwrap();
+        }
+        let full = blocks();
+        for name in &leaving {
+            writer.write(model.drop(name));
+        }
+        wait_for("a fifth of the size", || blocks() < full / 5);
+        drop(writer);
+        model.assert_stored(&open(&path).1);
+    }
 }
 
 #[test]

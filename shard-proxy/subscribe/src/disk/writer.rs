@@ -12,11 +12,12 @@ use parking_lot::{Condvar, Mutex};
 use redb::Database;
 
 use super::change::{DiskChange, PendingChanges};
-use super::file::{self, Failure};
+use super::file::{self, Compactor, Failure};
 use super::key::TableKey;
 use super::{Disk, set_aside};
 
-/// Delay between a change and its write, to merge changes. If the shard is killed, it loses the changes of this time.
+/// Delay between a change and its write, to merge changes. If the shard is killed, it loses the changes of this time,
+/// and those that wait for a compaction.
 const WRITE_DELAY: Duration = Duration::from_millis(50);
 /// Delay between two attempts while the disk fails.
 const RETRY: Duration = Duration::from_secs(1);
@@ -161,6 +162,7 @@ impl Thread {
         let mut failing = database.is_none();
         // The content of a file that could not be opened at the start is older than the current state.
         let mut is_outdated = failing;
+        let mut compactor = Compactor::new(database.as_ref());
         loop {
             let (pending, closing) = self.shared.next(failing.then_some(self.retry));
             let written = match &database {
@@ -172,26 +174,32 @@ impl Thread {
                     })
                 }
             };
-            match written {
+            let result = match written {
                 Ok(lost) => {
                     if failing {
                         tracing::info!("the table is written to disk again");
                     }
                     failing = false;
                     self.shared.written(lost);
+                    // The end of the process has a time limit.
+                    let open = database.as_mut().filter(|_| !closing);
+                    open.map_or(Ok(()), |database| compactor.compact_if_sparse(database))
                 }
                 Err(failure) => {
-                    self.shared.failures.fetch_add(1, Ordering::Relaxed);
-                    // Logged once for each outage.
-                    if !failing {
-                        tracing::error!(error = %Chain(&failure), "the table cannot be written to disk; after a restart without an operator, the shard would serve an older one");
-                    }
-                    failing = true;
                     self.shared.put_back(pending);
-                    close(database.take());
-                    if let Err(error) = set_aside(&path, &failure) {
-                        tracing::debug!(%error, "the damaged table file cannot be renamed");
-                    }
+                    Err(failure)
+                }
+            };
+            if let Err(failure) = result {
+                self.shared.failures.fetch_add(1, Ordering::Relaxed);
+                // Logged once for each outage.
+                if !failing {
+                    tracing::error!(error = %Chain(&failure), "the table cannot be written to disk; after a restart without an operator, the shard would serve an older one");
+                }
+                failing = true;
+                close(database.take());
+                if let Err(error) = set_aside(&path, &failure) {
+                    tracing::debug!(%error, "the damaged table file cannot be renamed");
                 }
             }
             if closing {
