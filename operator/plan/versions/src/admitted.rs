@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
-use api::{ListenerOwner, Name};
+use api::{ListenerOwner, TenantId};
 use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_index::Parent;
 use operator_translate::{AdmittedListeners, NameHolder, QuotaObject};
@@ -71,27 +71,13 @@ impl Versions {
                                     .hostname
                                     .as_deref()
                                     .unwrap_or(operator_translate::ANY_HOST);
-                                let namespace: Name =
-                                    Parent::of_owner(gateway, &key.owner).namespace().into();
                                 // The namespace can have left its tenant while no operator ran. A ListenerSet has no committed tenant.
                                 let tenant = match key.owner {
-                                    ListenerOwner::Gateway => {
-                                        spec.as_ref().map(|spec| &spec.tenant)
-                                    }
-                                    _ => reservations
-                                        .get(name)
-                                        .map(|reservation| &reservation.tenant),
+                                    ListenerOwner::Gateway => spec.as_ref().map(|of| &of.tenant),
+                                    _ => reservations.get(name).map(|of| &of.tenant),
                                 };
-                                let last_tenant = tenant
-                                    .cloned()
-                                    .unwrap_or_else(|| self.index.tenant_of(&namespace));
-                                holders.insert(
-                                    name.to_owned(),
-                                    NameHolder {
-                                        namespace,
-                                        last_tenant,
-                                    },
-                                );
+                                let parent = Parent::of_owner(gateway, &key.owner);
+                                holders.insert(name.to_owned(), self.name_holder(&parent, tenant));
                             }
                             hostnames
                                 .entry((gateway.clone(), key.owner))
@@ -107,5 +93,15 @@ impl Versions {
         self.translation.restore_hostnames(hostnames);
         self.translation.restore_name_holders(holders);
         self.translation.restore_reservations(reservations);
+    }
+
+    fn name_holder(&self, parent: &Parent, committed_tenant: Option<&TenantId>) -> NameHolder {
+        let namespace = parent.namespace();
+        NameHolder {
+            namespace: namespace.into(),
+            last_tenant: committed_tenant
+                .cloned()
+                .unwrap_or_else(|| self.index.tenant_of(namespace)),
+        }
     }
 }
