@@ -11,11 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::condition::reasons;
 use api::{GatewayKey, ListenerKey, ListenerSetKey, RouteKey, TenantId, Timestamp};
 use api_pool::Counts;
-use operator_index::{Index, Parent};
+use operator_index::{Dirty, Index, Parent};
 
 pub(crate) use self::listeners::ListenerQuota;
 use crate::problem::Problem;
 use crate::tenant::TenantSettings;
+use crate::unowned_names::MovedHost;
 
 /// An object that counts for a quota.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -149,6 +150,25 @@ impl Quotas {
         affected
     }
 
+    /// Counts the committed objects that have now been read, such as the hosts of Ingresses after a restart. Call it before the
+    /// translation, because an older object that waits is translated first, and must find no room.
+    pub(crate) fn count_read(&mut self, view: &Index, dirty: &Dirty) {
+        if self.unread.is_empty() {
+            return;
+        }
+        let gateways = dirty.gateways.iter().cloned().map(QuotaObject::Gateway);
+        let sets = dirty.listener_sets.iter().cloned();
+        let routes = dirty.routes.iter().cloned().map(QuotaObject::Route);
+        for object in gateways
+            .chain(sets.map(QuotaObject::ListenerSet))
+            .chain(routes)
+        {
+            if self.unread.contains_key(&object) && object.created_at(view).is_some() {
+                self.refresh(view, &object);
+            }
+        }
+    }
+
     pub(crate) fn used(&self, tenant: &TenantId) -> Counts {
         self.used.get(tenant).copied().unwrap_or_default()
     }
@@ -170,6 +190,24 @@ impl Quotas {
         };
         self.set_admitted(view, object, Some(listeners));
         true
+    }
+
+    /// Lets a host keep its room. Otherwise, an older object that waits could get the room, and another tenant the hostname.
+    pub(crate) fn hand_over(&mut self, view: &Index, host: MovedHost) {
+        let [from, to] = [host.from, host.to].map(QuotaObject::Gateway);
+        if self.admitted.contains_key(&to) {
+            return;
+        }
+        let listeners = match self.admitted.get(&from) {
+            Some((_, QuotaKind::Route, listeners)) => Some(listeners.clone()),
+            // The room of an ordinary Gateway is in another count.
+            Some(_) => None,
+            None => self.unread.remove(&from),
+        };
+        if listeners.is_some() {
+            self.set_admitted(view, &from, None);
+            self.set_admitted(view, &to, listeners);
+        }
     }
 
     /// Fails if the tenant has no room for one more.

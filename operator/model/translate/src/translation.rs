@@ -263,8 +263,13 @@ impl Translation {
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
         self.mark_users_of_platform_certificates(view, &mut dirty);
-        self.unowned_names
+        let moved_hosts = self
+            .unowned_names
             .settle(view, &self.settings, &self.claims, &mut dirty);
+        self.quotas.count_read(view, &dirty);
+        for host in moved_hosts {
+            self.quotas.hand_over(view, host);
+        }
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,

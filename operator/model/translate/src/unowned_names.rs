@@ -13,7 +13,7 @@ mod first_use;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{Name, TenantId};
+use api::{GatewayKey, Name, TenantId};
 use operator_index::{Dirty, Index, Multimap, Parent};
 
 pub(crate) use self::first_use::RESERVED_DAYS;
@@ -56,6 +56,12 @@ impl NameHolder {
     }
 }
 
+/// The host of an Ingress that has left one namespace of a tenant, and continues in another.
+pub(crate) struct MovedHost {
+    pub(crate) from: GatewayKey,
+    pub(crate) to: GatewayKey,
+}
+
 /// The names of an object that had a holder before [`UnownedNames::offer`].
 pub(crate) struct HeldBefore(BTreeSet<String>);
 
@@ -87,14 +93,16 @@ impl UnownedNames {
         settings: &Settings,
         claims: &Claims,
         dirty: &mut Dirty,
-    ) {
+    ) -> Vec<MovedHost> {
         let names = self.changed_names(view, settings, dirty);
-        let mut applications = Vec::new();
+        let (mut applications, mut moved_hosts) = (Vec::new(), Vec::new());
         for name in &names {
-            match self.next_holder(view, name) {
+            let last_holder = match self.next_holder(view, name) {
                 Some(holder) => self.holders.insert(name.clone(), holder),
                 None => self.holders.remove(name),
             };
+            moved_hosts
+                .extend(last_holder.and_then(|last| self.moved_host(view, name, &last.namespace)));
             dirty.mark_parents(self.applicants.of(name).cloned());
             for key in self.with_room(name) {
                 applications.push((
@@ -118,6 +126,7 @@ impl UnownedNames {
             }
         }
         self.touched = names;
+        moved_hosts
     }
 
     /// Gives an object the names that are free, because it may have room now. Translate it next, and then call [`UnownedNames::confirm`].
@@ -298,10 +307,11 @@ impl UnownedNames {
     fn next_holder(&self, view: &Index, name: &str) -> Option<NameHolder> {
         let holder = self.holders.get(name)?;
         // The aliases of a waiting Ingress are not known, so it may want any name that its namespace holds.
-        let may_want = view.has_waiting_ingresses(&holder.namespace);
+        let has_waiting_ingresses = view.has_waiting_ingresses(&holder.namespace);
         let namespace_in = |tenant: &TenantId| {
-            let namespaces = may_want.then_some(&*holder.namespace).into_iter();
-            namespaces
+            has_waiting_ingresses
+                .then_some(&*holder.namespace)
+                .into_iter()
                 .chain(self.with_room(name).map(Parent::namespace))
                 .chain(view.namespaces_waiting_for(name))
                 .find(|namespace| view.tenant_of(namespace) == *tenant)
@@ -309,6 +319,25 @@ impl UnownedNames {
         let next = namespace_in(&holder.last_tenant)
             .or_else(|| namespace_in(&view.tenant_of(&holder.namespace)))?;
         Some(NameHolder::new(view, next))
+    }
+
+    /// The Gateway of a host has the same name in each namespace. An alias that becomes a host is no move, because it had no room of its own.
+    fn moved_host(&self, view: &Index, name: &str, last_namespace: &str) -> Option<MovedHost> {
+        self.with_room(name).find_map(|key| {
+            let to = match key {
+                Parent::Gateway(to) if *to.namespace != *last_namespace => to,
+                _ => return None,
+            };
+            let from = GatewayKey::new(last_namespace, &to.name);
+            let has_left =
+                view.gateway(&from).is_none() || !self.is_held_by(view, name, last_namespace);
+            let continues =
+                ingress_host(view, key).is_some() && self.is_held_by(view, name, &to.namespace);
+            (has_left && continues).then(|| MovedHost {
+                from,
+                to: to.clone(),
+            })
+        })
     }
 
     /// Whether an object with priority gets a name that has a holder. A namespace that has left its tenant still serves the name, and so

@@ -243,7 +243,7 @@ fn a_host_stays_with_its_first_user_until_that_one_leaves() {
     cluster.expect_also_after_restart("a/old");
 }
 
-/// The namespaces `a` and `b` of one tenant serve a host. An older Ingress of another tenant waits for it.
+/// The namespaces `a` and `b` of one tenant serve a host. An older Ingress of another tenant wants it too.
 fn with_a_host_in_two_namespaces() -> Cluster {
     let mut cluster = Cluster::new(false);
     for manifest in [
@@ -292,6 +292,63 @@ fn a_tenant_keeps_a_host_when_one_of_its_namespaces_leaves() {
             cluster.expect_also_after_restart(served);
         }
     }
+}
+
+#[test]
+fn a_host_keeps_its_room_in_the_quota_when_it_moves_to_another_namespace() {
+    let (first, moved) = (ingress("a/first", ""), member("a").replace("acme", "other"));
+    let leaves = [(true, true), (true, false), (false, true), (false, false)];
+    for ((has_leader, is_deleted), routes) in leaves.into_iter().flat_map(|of| [(of, 1), (of, 0)]) {
+        let mut cluster = Cluster::new(false);
+        for manifest in [
+            &tenant("quota: {routes: 1}"),
+            &member("a"),
+            &member("b"),
+            &ingress("stranger/old", "other.test"),
+            &ingress("a/first", "shop.test"),
+            &ingress("b/above-quota", "blog.test"),
+            &ingress("b/second", "shop.test"),
+            &ingress("stranger/old", "shop.test"),
+            &tenant(&format!("quota: {{routes: {routes}}}")),
+        ] {
+            cluster.apply(manifest);
+        }
+        assert_eq!(cluster.served(), "a/first b/second");
+        match (has_leader, is_deleted) {
+            (true, true) => cluster.delete(&first),
+            (true, false) => cluster.apply(&moved),
+            (false, true) => drop(cluster.objects.remove(&key_of(&first))),
+            (false, false) => {
+                let event = read(std::slice::from_ref(&moved), 1).remove(0);
+                cluster.objects.insert(key_of(&moved), event);
+            }
+        }
+        if !has_leader {
+            cluster.restart();
+        }
+        let case = format!("leader {has_leader}, deleted {is_deleted}, quota {routes}");
+        assert_eq!(cluster.served(), "b/second", "{case}");
+        cluster.expect_also_after_restart("b/second");
+    }
+}
+
+#[test]
+fn a_former_alias_gives_a_new_host_no_room_in_the_quota() {
+    let mut cluster = Cluster::new(false);
+    for manifest in [
+        tenant("quota: {routes: 1}"),
+        member("a"),
+        member("b"),
+        annotated("a/first", "shop.test", "server-alias: www.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    let edits = [
+        ingress("a/first", "shop.test"),
+        ingress("b/new", "www.test"),
+    ];
+    cluster.world.change(read(&edits, 99));
+    assert_eq!(cluster.served(), "a/first");
 }
 
 #[test]
@@ -409,6 +466,23 @@ fn an_ingress_above_its_quota_holds_no_host() {
     cluster.delete(&ingress("a/w", ""));
     cluster.apply(&ingress("b/late", "2.test"));
     cluster.expect_also_after_restart("a/y b/z");
+}
+
+#[test]
+fn a_restart_gives_an_older_host_that_waits_no_room() {
+    let mut cluster = Cluster::new(false);
+    for manifest in [
+        member("a"),
+        tenant("quota: {routes: 1}"),
+        ingress("a/old", "1.test"),
+        ingress("a/served", "2.test"),
+        // The room goes to the host that has waited.
+        ingress("a/old", "2.test"),
+        ingress("a/old", "3.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    cluster.expect_also_after_restart("a/served");
 }
 
 #[test]
