@@ -80,24 +80,24 @@ pub(super) fn write(
 /// redb only truncates free pages at the end of the file, so one page in use can keep all the others on the disk.
 pub(super) struct Compactor {
     /// The highest number of entries since the last compaction.
-    entries_max: u64,
+    peak_entries: u64,
 }
 
 impl Compactor {
     pub(super) fn new(database: Option<&Database>) -> Self {
         let count = |database| guarded(|| format::count_entries(database)).ok();
         Self {
-            entries_max: database.and_then(count).unwrap_or_default(),
+            peak_entries: database.and_then(count).unwrap_or_default(),
         }
     }
 
     pub(super) fn compact_if_sparse(&mut self, database: &mut Database) -> Result<(), Failure> {
         guarded(|| {
             let entries = format::count_entries(database)?;
-            self.entries_max = self.entries_max.max(entries);
-            if self.entries_max - entries >= entries.max(REMOVED_ENTRIES_MIN) {
+            self.peak_entries = self.peak_entries.max(entries);
+            if self.peak_entries - entries >= entries.max(REMOVED_ENTRIES_MIN) {
                 // Set first, so that a compaction that fails is not repeated after each write.
-                self.entries_max = entries;
+                self.peak_entries = entries;
                 database.compact()?;
             }
             Ok(())

@@ -472,6 +472,17 @@ fn a_file_that_cannot_be_opened_at_the_start_is_opened_later() {
 }
 
 #[test]
+fn a_failure_is_retried_while_no_change_is_pending() {
+    let folder = tempfile::tempdir().unwrap();
+    let faults = FaultyDisk::default();
+    faults.full.store(true, Ordering::SeqCst);
+    let (disk, _) = faults.open(&folder.path().join("table.redb"));
+    let writer = disk.writer_with_retry(Duration::from_millis(1)).unwrap();
+    faults.full.store(false, Ordering::SeqCst);
+    wait_for("everything is requested", || writer.take_lost().1);
+}
+
+#[test]
 fn changes_do_not_wait_for_a_disk_that_hangs() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("table.redb");

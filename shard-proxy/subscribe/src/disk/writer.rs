@@ -182,8 +182,10 @@ impl Thread {
                     failing = false;
                     self.shared.written(lost);
                     // The end of the process has a time limit.
-                    let open = database.as_mut().filter(|_| !closing);
-                    open.map_or(Ok(()), |database| compactor.compact_if_sparse(database))
+                    match &mut database {
+                        Some(database) if !closing => compactor.compact_if_sparse(database),
+                        _ => Ok(()),
+                    }
                 }
                 Err(failure) => {
                     self.shared.put_back(pending);
@@ -237,11 +239,12 @@ fn close(database: Option<Database>) {
 }
 
 impl Shared {
-    /// Waits for changes or the end of the process; after a failure, at least for `retry`. Returns the changes to write, and
-    /// whether the process ends.
+    /// Waits for changes or the end of the process; after a failure, only for `retry`, because a compaction can fail while no change
+    /// is pending. Returns the changes to write, and whether the process ends.
     fn next(&self, retry: Option<Duration>) -> (PendingChanges, bool) {
         let mut state = self.state.lock();
-        let idle = |state: &mut State| state.pending.is_empty() && !state.closing;
+        let idle =
+            |state: &mut State| state.pending.is_empty() && !state.closing && retry.is_none();
         self.wake.wait_while(&mut state, idle);
         let open = |state: &mut State| !state.closing;
         let delay = retry.unwrap_or(WRITE_DELAY);
