@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::condition::reasons;
 use api::{GatewayKey, ListenerKey, ListenerSetKey, RouteKey, TenantId, Timestamp};
 use api_pool::Counts;
-use operator_index::{Dirty, Index, Parent};
+use operator_index::{Index, Parent};
 
 pub(crate) use self::listeners::ListenerQuota;
 use crate::problem::Problem;
@@ -36,8 +36,6 @@ pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
     admitted: BTreeMap<QuotaObject, (TenantId, QuotaKind, AdmittedListeners)>,
-    /// Committed objects that have not been read yet. They count once they are.
-    unread: BTreeMap<QuotaObject, AdmittedListeners>,
     used: BTreeMap<TenantId, Counts>,
     waiting: BTreeMap<QuotaObject, (TenantId, BTreeSet<QuotaKind>, Timestamp)>,
     /// The same objects, the oldest first.
@@ -123,14 +121,17 @@ impl QuotaObject {
 
 impl Quotas {
     /// Admits exactly these objects. Returns those whose translation may change: the ones that gain or lose room, and those that waited.
+    ///
+    /// An object that the index lacks counts too, or an object that waits would take its room. `hosts` are the Gateways of Ingresses,
+    /// which are derived later.
     pub(crate) fn restore(
         &mut self,
         view: &Index,
         mut committed: BTreeMap<QuotaObject, AdmittedListeners>,
+        hosts: &BTreeSet<GatewayKey>,
     ) -> Vec<QuotaObject> {
         let mut affected = Vec::from_iter(std::mem::take(&mut self.waiting).into_keys());
         self.queues.clear();
-        self.unread.clear();
         let admitted = self.admitted.iter();
         let changed = admitted.filter_map(|(object, (.., own))| {
             let listeners = committed.remove(object);
@@ -139,34 +140,29 @@ impl Quotas {
         let changed = Vec::from_iter(changed);
         let added = committed.into_iter().map(|(object, of)| (object, Some(of)));
         for (object, listeners) in changed.into_iter().chain(added) {
-            if object.created_at(view).is_some() {
-                self.set_admitted(view, &object, listeners);
-                affected.push(object);
-            } else {
-                self.set_admitted(view, &object, None);
-                self.unread.extend(listeners.map(|of| (object, of)));
-            }
+            let kind = match &object {
+                QuotaObject::Gateway(key) if hosts.contains(key) => QuotaKind::Route,
+                _ => object.kind(view),
+            };
+            self.set_admitted_as(view, &object, kind, listeners);
+            affected.extend(object.created_at(view).map(|_| object));
         }
         affected
     }
 
-    /// Counts the committed objects that have now been read, such as the hosts of Ingresses after a restart. Call it before the
-    /// translation, because an older object that waits is translated first, and must find no room.
-    pub(crate) fn count_read(&mut self, view: &Index, dirty: &Dirty) {
-        if self.unread.is_empty() {
-            return;
+    /// Releases the room of each committed object that the index lacks, unless the object may still exist. Returns whether it released any.
+    pub(crate) fn release_deleted(
+        &mut self,
+        view: &Index,
+        may_exist: impl Fn(&QuotaObject) -> bool,
+    ) -> bool {
+        let is_deleted =
+            |object: &&QuotaObject| object.created_at(view).is_none() && !may_exist(object);
+        let deleted = Vec::from_iter(self.admitted.keys().filter(is_deleted).cloned());
+        for object in &deleted {
+            self.set_admitted(view, object, None);
         }
-        let gateways = dirty.gateways.iter().cloned().map(QuotaObject::Gateway);
-        let sets = dirty.listener_sets.iter().cloned();
-        let routes = dirty.routes.iter().cloned().map(QuotaObject::Route);
-        for object in gateways
-            .chain(sets.map(QuotaObject::ListenerSet))
-            .chain(routes)
-        {
-            if self.unread.contains_key(&object) && object.created_at(view).is_some() {
-                self.refresh(view, &object);
-            }
-        }
+        !deleted.is_empty()
     }
 
     pub(crate) fn used(&self, tenant: &TenantId) -> Counts {
@@ -185,7 +181,7 @@ impl Quotas {
             .admitted
             .get(object)
             .map(|(.., listeners)| listeners.clone());
-        let Some(listeners) = admitted.or_else(|| self.unread.remove(object)) else {
+        let Some(listeners) = admitted else {
             return false;
         };
         self.set_admitted(view, object, Some(listeners));
@@ -198,15 +194,10 @@ impl Quotas {
         if self.admitted.contains_key(&to) {
             return;
         }
-        let listeners = match self.admitted.get(&from) {
-            Some((_, QuotaKind::Route, listeners)) => Some(listeners.clone()),
-            // The room of an ordinary Gateway is in another count.
-            Some(_) => None,
-            None => self.unread.remove(&from),
-        };
-        if listeners.is_some() {
+        // The room of an ordinary Gateway is in another count.
+        if let Some((_, QuotaKind::Route, listeners)) = self.admitted.get(&from).cloned() {
             self.set_admitted(view, &from, None);
-            self.set_admitted(view, &to, listeners);
+            self.set_admitted(view, &to, Some(listeners));
         }
     }
 
@@ -233,13 +224,17 @@ impl Quotas {
         object: &QuotaObject,
         listeners: Option<AdmittedListeners>,
     ) {
-        let new = listeners.map(|listeners| {
-            (
-                view.tenant_of(object.namespace()),
-                object.kind(view),
-                listeners,
-            )
-        });
+        self.set_admitted_as(view, object, object.kind(view), listeners);
+    }
+
+    fn set_admitted_as(
+        &mut self,
+        view: &Index,
+        object: &QuotaObject,
+        kind: QuotaKind,
+        listeners: Option<AdmittedListeners>,
+    ) {
+        let new = listeners.map(|listeners| (view.tenant_of(object.namespace()), kind, listeners));
         if self.admitted.get(object) == new.as_ref() {
             return;
         }

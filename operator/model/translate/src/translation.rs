@@ -266,7 +266,6 @@ impl Translation {
         let moved_hosts = self
             .unowned_names
             .settle(view, &self.settings, &self.claims, &mut dirty);
-        self.quotas.count_read(view, &dirty);
         for host in moved_hosts {
             self.quotas.hand_over(view, host);
         }

@@ -66,6 +66,12 @@ pub(crate) struct MovedHost {
 pub(crate) struct HeldBefore(BTreeSet<String>);
 
 impl UnownedNames {
+    /// A follower has decided about room without the committed state, so its decisions end here.
+    pub(crate) fn restore(&mut self, holders: BTreeMap<String, NameHolder>) {
+        self.holders = holders;
+        self.without_room.clear();
+    }
+
     /// Whether the tenant of a namespace holds a name.
     pub(crate) fn is_held_by(&self, view: &Index, name: &str, namespace: &str) -> bool {
         self.holders
@@ -95,14 +101,13 @@ impl UnownedNames {
         dirty: &mut Dirty,
     ) -> Vec<MovedHost> {
         let names = self.changed_names(view, settings, dirty);
-        let (mut applications, mut moved_hosts) = (Vec::new(), Vec::new());
+        let (mut applications, mut last_holders) = (Vec::new(), Vec::new());
         for name in &names {
             let last_holder = match self.next_holder(view, name) {
                 Some(holder) => self.holders.insert(name.clone(), holder),
                 None => self.holders.remove(name),
             };
-            moved_hosts
-                .extend(last_holder.and_then(|last| self.moved_host(view, name, &last.namespace)));
+            last_holders.extend(last_holder.map(|holder| (name, holder.namespace)));
             dirty.mark_parents(self.applicants.of(name).cloned());
             for key in self.with_room(name) {
                 applications.push((
@@ -125,6 +130,10 @@ impl UnownedNames {
                     .insert(name.clone(), NameHolder::new(view, &namespace));
             }
         }
+        let moved_hosts = last_holders
+            .iter()
+            .filter_map(|(name, namespace)| self.moved_host(view, name, namespace))
+            .collect();
         self.touched = names;
         moved_hosts
     }
@@ -321,7 +330,7 @@ impl UnownedNames {
         Some(NameHolder::new(view, next))
     }
 
-    /// The Gateway of a host has the same name in each namespace. An alias that becomes a host is no move, because it had no room of its own.
+    /// Only a Gateway with the same name continues a host. So an alias that becomes a host is no move: it had no room of its own.
     fn moved_host(&self, view: &Index, name: &str, last_namespace: &str) -> Option<MovedHost> {
         self.with_room(name).find_map(|key| {
             let to = match key {

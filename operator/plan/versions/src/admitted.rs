@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
-use api::{ListenerOwner, TenantId};
+use api::{ListenerOwner, ObjectKey, TenantId};
 use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
-use operator_index::Parent;
+use operator_index::{Dirty, Parent};
+use operator_objects::Unread;
+use operator_translate::status::listener_set_object;
 use operator_translate::{AdmittedListeners, NameHolder, QuotaObject};
 
+use crate::update::Translated;
 use crate::versions::Versions;
 
 impl Versions {
@@ -15,7 +18,7 @@ impl Versions {
     pub(crate) fn restore_admitted(&mut self, committed: &RoutingSnapshot) {
         let mut admitted = BTreeMap::<QuotaObject, AdmittedListeners>::new();
         let mut hostnames = BTreeMap::<_, BTreeSet<String>>::new();
-        let mut holders = BTreeMap::new();
+        let (mut holders, mut hosts) = (BTreeMap::new(), BTreeSet::new());
         let reservations =
             BTreeMap::from_iter(committed.facts().iter().filter_map(|(key, value)| {
                 let FactKey::ReservedName(name) = decode("fact key", key).ok()? else {
@@ -42,6 +45,7 @@ impl Versions {
                 || spec
                     .as_ref()
                     .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
+            hosts.extend(is_ingress_host.then(|| gateway.clone()));
             hostnames
                 .entry((gateway.clone(), ListenerOwner::Gateway))
                 .or_default();
@@ -89,10 +93,31 @@ impl Versions {
                 }
             }
         }
-        self.translation.restore_quotas(&self.index, admitted);
+        self.translation
+            .restore_quotas(&self.index, admitted, &hosts);
         self.translation.restore_hostnames(hostnames);
         self.translation.restore_name_holders(holders);
         self.translation.restore_reservations(reservations);
+    }
+
+    /// Gives the room of objects that were deleted while no leader ran to those that wait. Returns whether there were any.
+    pub(crate) fn release_deleted(&mut self, unread: &Unread, all: &mut Translated) -> bool {
+        let (index, last_good) = (&self.index, &self.last_good);
+        let is_unreadable =
+            |key: ObjectKey| unread.contains(&key) || index.rejected(&key).is_some();
+        let may_exist = |object: &QuotaObject| match object {
+            QuotaObject::Gateway(key) => last_good.has_gateway(key),
+            QuotaObject::ListenerSet(key) => is_unreadable(listener_set_object(key)),
+            QuotaObject::Route(key) => is_unreadable(key.object()),
+        };
+        let has_released = self.translation.release_deleted(index, may_exist);
+        if has_released {
+            let mut admitted = self.translate_dirty(Dirty::default());
+            // A reconciliation compares all entries itself.
+            admitted.changes.gateways.clear();
+            all.append(admitted);
+        }
+        has_released
     }
 
     fn name_holder(&self, parent: &Parent, committed_tenant: Option<&TenantId>) -> NameHolder {

@@ -39,6 +39,9 @@ impl Versions {
         self.restore_specs(committed, unread);
         let mut all = self.translate_all();
         self.find_kept_entries(committed, unread);
+        if self.release_deleted(unread, &mut all) {
+            self.find_kept_entries(committed, unread);
+        }
         if !self
             .end_unsafe_versions(committed, &mut all, Occasion::Reconciliation)
             .is_empty()

@@ -22,13 +22,26 @@ impl Translation {
         &mut self,
         view: &Index,
         committed: BTreeMap<QuotaObject, AdmittedListeners>,
+        hosts_of_ingresses: &BTreeSet<GatewayKey>,
     ) {
-        let affected = self.quotas.restore(view, committed).into_iter();
+        let affected = self
+            .quotas
+            .restore(view, committed, hosts_of_ingresses)
+            .into_iter();
         self.outdated_routes
             .extend(affected.filter_map(|object| match object {
                 QuotaObject::Route(route) => Some(route),
                 QuotaObject::Gateway(_) | QuotaObject::ListenerSet(_) => None,
             }));
+    }
+
+    /// Releases the room of the committed objects that were deleted while no leader ran. If it returns true, call an update next.
+    pub fn release_deleted(
+        &mut self,
+        view: &Index,
+        may_exist: impl Fn(&QuotaObject) -> bool,
+    ) -> bool {
+        self.quotas.release_deleted(view, may_exist)
     }
 
     /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.
@@ -41,7 +54,7 @@ impl Translation {
 
     /// Sets the holder of each committed hostname on a shared address. If no Tenant owns the name, that holder keeps it.
     pub fn restore_name_holders(&mut self, committed: BTreeMap<String, crate::NameHolder>) {
-        self.unowned_names.holders = committed;
+        self.unowned_names.restore(committed);
     }
 
     /// Sets the reservations of hostnames to the committed ones.

@@ -69,6 +69,13 @@ impl Cluster {
         self.world.resync(&Unread::default());
     }
 
+    /// A follower translates before it knows the committed state.
+    fn promote_follower(&mut self) {
+        self.start_follower();
+        self.world.planner.versions_mut().prepare_to_lead();
+        self.world.resync(&Unread::default());
+    }
+
     fn start_follower(&mut self) {
         self.world.planner = new_planner();
         self.world
@@ -297,39 +304,52 @@ fn a_tenant_keeps_a_host_when_one_of_its_namespaces_leaves() {
 #[test]
 fn a_host_keeps_its_room_in_the_quota_when_it_moves_to_another_namespace() {
     let (first, moved) = (ingress("a/first", ""), member("a").replace("acme", "other"));
-    let leaves = [(true, true), (true, false), (false, true), (false, false)];
-    for ((has_leader, is_deleted), routes) in leaves.into_iter().flat_map(|of| [(of, 1), (of, 0)]) {
-        let mut cluster = Cluster::new(false);
-        for manifest in [
-            &tenant("quota: {routes: 1}"),
-            &member("a"),
-            &member("b"),
-            &ingress("stranger/old", "other.test"),
-            &ingress("a/first", "shop.test"),
-            &ingress("b/above-quota", "blog.test"),
-            &ingress("b/second", "shop.test"),
-            &ingress("stranger/old", "shop.test"),
-            &tenant(&format!("quota: {{routes: {routes}}}")),
-        ] {
-            cluster.apply(manifest);
-        }
-        assert_eq!(cluster.served(), "a/first b/second");
-        match (has_leader, is_deleted) {
-            (true, true) => cluster.delete(&first),
-            (true, false) => cluster.apply(&moved),
-            (false, true) => drop(cluster.objects.remove(&key_of(&first))),
-            (false, false) => {
-                let event = read(std::slice::from_ref(&moved), 1).remove(0);
-                cluster.objects.insert(key_of(&moved), event);
+    for operator in ["leads", "starts", "is promoted"] {
+        for (is_deleted, routes) in [(true, 1), (true, 0), (false, 1), (false, 0)] {
+            let mut cluster = Cluster::new(false);
+            for manifest in [
+                &tenant("quota: {routes: 1}"),
+                &member("a"),
+                &member("b"),
+                &ingress("a/first", "shop.test"),
+                &ingress("b/above-quota", "blog.test"),
+                &ingress("b/second", "shop.test"),
+                &tenant(&format!("quota: {{routes: {routes}}}")),
+            ] {
+                cluster.apply(manifest);
             }
+            assert_eq!(cluster.served(), "a/first b/second");
+            match (operator, is_deleted) {
+                ("leads", true) => cluster.delete(&first),
+                ("leads", false) => cluster.apply(&moved),
+                (_, true) => drop(cluster.objects.remove(&key_of(&first))),
+                (_, false) => {
+                    let event = read(std::slice::from_ref(&moved), 1).remove(0);
+                    cluster.objects.insert(key_of(&moved), event);
+                }
+            }
+            match operator {
+                "starts" => cluster.restart(),
+                "is promoted" => cluster.promote_follower(),
+                _ => {}
+            }
+            let case = format!("the operator {operator}, deleted {is_deleted}, quota {routes}");
+            assert_eq!(cluster.served(), "b/second", "{case}");
+            cluster.expect_also_after_restart("b/second");
         }
-        if !has_leader {
-            cluster.restart();
-        }
-        let case = format!("leader {has_leader}, deleted {is_deleted}, quota {routes}");
-        assert_eq!(cluster.served(), "b/second", "{case}");
-        cluster.expect_also_after_restart("b/second");
     }
+}
+
+#[test]
+fn a_host_that_leaves_with_its_namespace_and_its_name_keeps_its_room() {
+    let other = |fields| tenant(fields).replace("acme", "other");
+    let mut cluster = with_a_host_in_two_namespaces();
+    let edits = [
+        other("hostnames: [shop.test], quota: {routes: 0}"),
+        member("a").replace("acme", "other"),
+    ];
+    cluster.world.change(read(&[edits.join("\n---\n")], 99));
+    assert_eq!(cluster.served(), "a/first");
 }
 
 #[test]
@@ -385,9 +405,7 @@ fn a_new_leader_does_not_give_a_host_to_an_older_listener_set() {
         cluster.apply(manifest);
     }
     assert_eq!(cluster.served(), "b/first");
-    cluster.start_follower();
-    cluster.world.planner.versions_mut().prepare_to_lead();
-    cluster.world.resync(&Unread::default());
+    cluster.promote_follower();
     assert_eq!(cluster.served(), "b/first");
 }
 
@@ -483,6 +501,54 @@ fn a_restart_gives_an_older_host_that_waits_no_room() {
         cluster.apply(&manifest);
     }
     cluster.expect_also_after_restart("a/served");
+}
+
+#[test]
+fn a_host_that_cannot_be_converted_keeps_its_room() {
+    let route = "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: waits, namespace: a},
+        spec: {parentRefs: [{name: web}], rules: [{}]}}";
+    let mut cluster = Cluster::new(false);
+    for manifest in [
+        &member("a"),
+        &tenant("quota: {routes: 1}"),
+        &ingress("a/served", "1.test"),
+        "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: web, namespace: a},
+          spec: {gatewayClassName: shardway-shared, listeners: [{name: http, port: 80, protocol: HTTP}]}}",
+        route,
+        &config_map(""),
+    ] {
+        cluster.apply(manifest);
+    }
+    let serves_route = |cluster: &Cluster| {
+        let mut entries = cluster.entries().into_iter();
+        entries
+            .any(|(key, _)| matches!(key, GatewayEntryKey::Rule(route, _) if route.name == "waits"))
+    };
+    cluster.delete(&config_map(""));
+    cluster.expect_also_after_restart("a/served");
+    assert!(!serves_route(&cluster));
+    cluster.apply(&config_map(""));
+    cluster.delete(&ingress("a/served", ""));
+    assert!(serves_route(&cluster));
+}
+
+#[test]
+fn a_host_that_is_deleted_while_no_operator_runs_loses_its_room() {
+    let mut cluster = Cluster::new(false);
+    let served = ingress("a/served", "1.test");
+    for manifest in [
+        &member("a"),
+        &tenant("quota: {routes: 1}"),
+        &served,
+        &ingress("a/waits", "2.test"),
+    ] {
+        cluster.apply(manifest);
+    }
+    cluster.objects.remove(&key_of(&served));
+    cluster.restart();
+    assert_eq!(cluster.served(), "a/waits");
+    cluster.apply(&served);
+    cluster.expect_also_after_restart("a/waits");
 }
 
 #[test]
