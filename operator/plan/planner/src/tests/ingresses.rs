@@ -42,11 +42,17 @@ impl Cluster {
     }
 
     fn apply(&mut self, manifest: &str) {
+        let event = self.store(manifest);
+        self.follow(&key_of(manifest), event);
+    }
+
+    /// Changes an object in the cluster. The operator reads it at its next start.
+    fn store(&mut self, manifest: &str) -> Event {
         let (key, next) = (key_of(manifest), self.created.len() as i64 + 1);
         let created_at = *self.created.entry(key.clone()).or_insert(next);
         let event = read(&[manifest.to_owned()], created_at).pop().unwrap();
-        self.objects.insert(key.clone(), event.clone());
-        self.follow(&key, event);
+        self.objects.insert(key, event.clone());
+        event
     }
 
     fn delete(&mut self, manifest: &str) {
@@ -292,8 +298,7 @@ fn a_tenant_keeps_a_host_when_one_of_its_namespaces_leaves() {
             if has_leader {
                 cluster.apply(&moved);
             } else {
-                let (key, event) = (key_of(&moved), read(&[moved], 1).remove(0));
-                cluster.objects.insert(key, event);
+                cluster.store(&moved);
                 cluster.restart();
             }
             cluster.expect_also_after_restart(served);
@@ -323,10 +328,7 @@ fn a_host_keeps_its_room_in_the_quota_when_it_moves_to_another_namespace() {
                 ("leads", true) => cluster.delete(&first),
                 ("leads", false) => cluster.apply(&moved),
                 (_, true) => drop(cluster.objects.remove(&key_of(&first))),
-                (_, false) => {
-                    let event = read(std::slice::from_ref(&moved), 1).remove(0);
-                    cluster.objects.insert(key_of(&moved), event);
-                }
+                (_, false) => drop(cluster.store(&moved)),
             }
             match operator {
                 "starts" => cluster.restart(),
@@ -494,7 +496,7 @@ fn a_restart_gives_an_older_host_that_waits_no_room() {
         tenant("quota: {routes: 1}"),
         ingress("a/old", "1.test"),
         ingress("a/served", "2.test"),
-        // The room goes to the host that has waited.
+        // This deletes the host 1.test, so 2.test gets its room. The older Ingress then waits with 3.test.
         ingress("a/old", "2.test"),
         ingress("a/old", "3.test"),
     ] {
