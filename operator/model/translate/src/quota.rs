@@ -9,14 +9,15 @@ mod listeners;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::reasons;
-use api::{GatewayKey, ListenerKey, ListenerSetKey, RouteKey, TenantId, Timestamp};
+use api::{
+    GatewayKey, Kind, ListenerKey, ListenerSetKey, Name, ObjectKey, RouteKey, TenantId, Timestamp,
+};
 use api_pool::Counts;
-use operator_index::{Index, Parent};
+use operator_index::{Index, Multimap, Parent};
 
 pub(crate) use self::listeners::ListenerQuota;
 use crate::problem::Problem;
 use crate::tenant::TenantSettings;
-use crate::unowned_names::MovedHost;
 
 /// An object that counts for a quota.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +37,12 @@ pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
     admitted: BTreeMap<QuotaObject, (TenantId, QuotaKind, AdmittedListeners)>,
+    /// The admitted hosts of Ingresses, by the name of their Gateway.
+    hosts: Multimap<Name, GatewayKey>,
+    /// Admitted objects that cannot be translated, but whose committed entries stay. They keep their room.
+    kept: BTreeSet<QuotaObject>,
+    /// Whether [`Quotas::recount_if_due`] has work.
+    is_recount_due: bool,
     used: BTreeMap<TenantId, Counts>,
     waiting: BTreeMap<QuotaObject, (TenantId, BTreeSet<QuotaKind>, Timestamp)>,
     /// The same objects, the oldest first.
@@ -91,6 +98,15 @@ impl From<Parent> for QuotaObject {
 }
 
 impl QuotaObject {
+    pub(crate) fn of(key: &ObjectKey) -> Option<Self> {
+        let (namespace, name) = (&key.namespace, &key.name);
+        match Kind::of(key)? {
+            Kind::Gateway => Some(Self::Gateway(GatewayKey::new(namespace, name))),
+            Kind::ListenerSet => Some(Self::ListenerSet(ListenerSetKey::new(namespace, name))),
+            _ => RouteKey::of(key).map(Self::Route),
+        }
+    }
+
     pub(crate) fn namespace(&self) -> &str {
         match self {
             Self::Gateway(key) => &key.namespace,
@@ -123,12 +139,12 @@ impl Quotas {
     /// Admits exactly these objects. Returns those whose translation may change: the ones that gain or lose room, and those that waited.
     ///
     /// An object that the index lacks counts too, or an object that waits would take its room. `hosts` are the Gateways of Ingresses,
-    /// which are derived later.
+    /// which are derived later, with their committed tenants.
     pub(crate) fn restore(
         &mut self,
         view: &Index,
         mut committed: BTreeMap<QuotaObject, AdmittedListeners>,
-        hosts: &BTreeSet<GatewayKey>,
+        hosts: BTreeMap<GatewayKey, TenantId>,
     ) -> Vec<QuotaObject> {
         let mut affected = Vec::from_iter(std::mem::take(&mut self.waiting).into_keys());
         self.queues.clear();
@@ -140,29 +156,58 @@ impl Quotas {
         let changed = Vec::from_iter(changed);
         let added = committed.into_iter().map(|(object, of)| (object, Some(of)));
         for (object, listeners) in changed.into_iter().chain(added) {
-            let kind = match &object {
-                QuotaObject::Gateway(key) if hosts.contains(key) => QuotaKind::Route,
-                _ => object.kind(view),
-            };
-            self.set_admitted_as(view, &object, kind, listeners);
+            self.count_as(view, &object, object.kind(view), listeners);
             affected.extend(object.created_at(view).map(|_| object));
+        }
+        // A namespace can have left its tenant while no leader ran. The host then stays with the tenant; see `hand_over`.
+        for (key, tenant) in hosts {
+            let host = QuotaObject::Gateway(key);
+            let listeners = self.admitted.get(&host).map(|(.., of)| of.clone());
+            self.set(&host, listeners.map(|of| (tenant, QuotaKind::Route, of)));
         }
         affected
     }
 
-    /// Releases the room of each committed object that the index lacks, unless the object may still exist. Returns whether it released any.
-    pub(crate) fn release_deleted(
-        &mut self,
-        view: &Index,
-        may_exist: impl Fn(&QuotaObject) -> bool,
-    ) -> bool {
-        let is_deleted =
-            |object: &&QuotaObject| object.created_at(view).is_none() && !may_exist(object);
-        let deleted = Vec::from_iter(self.admitted.keys().filter(is_deleted).cloned());
-        for object in &deleted {
-            self.set_admitted(view, object, None);
+    /// The objects that have room.
+    pub(crate) fn admitted(&self) -> impl Iterator<Item = &QuotaObject> {
+        self.admitted.keys()
+    }
+
+    /// Lets exactly these objects keep their room while they cannot be translated. Returns the others that have kept it so far.
+    pub(crate) fn keep(&mut self, mut kept: BTreeSet<QuotaObject>) -> Vec<QuotaObject> {
+        kept.retain(|object| self.admitted.contains_key(object));
+        self.is_recount_due = true;
+        let former = std::mem::replace(&mut self.kept, kept);
+        Vec::from_iter(former.difference(&self.kept).cloned())
+    }
+
+    /// Lets an object lose its room, because its deletion has been seen.
+    pub(crate) fn stop_keeping(&mut self, deleted: &QuotaObject) {
+        self.kept.remove(deleted);
+    }
+
+    /// Once after each [`Quotas::keep`], catches up with changes that no event has reported: releases the room of deleted objects, and
+    /// counts the others for their current tenants. Call it before any object is admitted. Cost: O(admitted objects).
+    pub(crate) fn recount_if_due(&mut self, view: &Index) {
+        if !std::mem::take(&mut self.is_recount_due) {
+            return;
         }
-        !deleted.is_empty()
+        let mut outdated = Vec::new();
+        for (object, (tenant, kind, listeners)) in &self.admitted {
+            let is_missing = object.created_at(view).is_none();
+            // It stays with its tenant, because it can continue in another namespace.
+            let is_waiting_host = is_missing
+                && *kind == QuotaKind::Route
+                && matches!(object, QuotaObject::Gateway(_));
+            if is_missing && !self.kept.contains(object) {
+                outdated.push((object.clone(), *kind, None));
+            } else if !is_waiting_host && *tenant != view.tenant_of(object.namespace()) {
+                outdated.push((object.clone(), *kind, Some(listeners.clone())));
+            }
+        }
+        for (object, kind, listeners) in outdated {
+            self.count_as(view, &object, kind, listeners);
+        }
     }
 
     pub(crate) fn used(&self, tenant: &TenantId) -> Counts {
@@ -171,33 +216,45 @@ impl Quotas {
 
     /// Counts an admitted object for the tenant that owns its namespace now. Returns whether it is admitted.
     pub(crate) fn refresh(&mut self, view: &Index, object: &QuotaObject) -> bool {
-        // Otherwise, a host could become a Gateway above the quota.
-        if matches!(self.admitted.get(object), Some((_, QuotaKind::Route, _)))
-            && object.kind(view) == QuotaKind::Gateway
-        {
-            self.set_admitted(view, object, None);
-        }
-        let admitted = self
-            .admitted
-            .get(object)
-            .map(|(.., listeners)| listeners.clone());
-        let Some(listeners) = admitted else {
+        let Some((_, counted_as, listeners)) = self.admitted.get(object).cloned() else {
             return false;
         };
-        self.set_admitted(view, object, Some(listeners));
-        true
+        if object.created_at(view).is_none() {
+            return true;
+        }
+        let kind = object.kind(view);
+        // Otherwise, a host could become a Gateway above the quota.
+        let stays = (counted_as, kind) != (QuotaKind::Route, QuotaKind::Gateway);
+        self.count_as(view, object, kind, stays.then_some(listeners));
+        stays
     }
 
-    /// Lets a host keep its room. Otherwise, an older object that waits could get the room, and another tenant the hostname.
-    pub(crate) fn hand_over(&mut self, view: &Index, host: MovedHost) {
-        let [from, to] = [host.from, host.to].map(QuotaObject::Gateway);
-        if self.admitted.contains_key(&to) {
+    /// Gives a host the room that it has had in another namespace of its tenant. Otherwise, an older object that waits could get the room,
+    /// and another tenant the hostname. Only a Gateway with the same name continues a host, so an alias that becomes a host gets no room.
+    pub(crate) fn hand_over(
+        &mut self,
+        view: &Index,
+        to: &GatewayKey,
+        holds_hostname: impl Fn(&GatewayKey) -> bool,
+    ) {
+        let host = QuotaObject::Gateway(to.clone());
+        if self.admitted.contains_key(&host) || !holds_hostname(to) {
             return;
         }
-        // The room of an ordinary Gateway is in another count.
-        if let Some((_, QuotaKind::Route, listeners)) = self.admitted.get(&from).cloned() {
-            self.set_admitted(view, &from, None);
-            self.set_admitted(view, &to, Some(listeners));
+        let tenant = view.tenant_of(&to.namespace);
+        let former = self.hosts.of(&to.name).find_map(|key| {
+            let former = QuotaObject::Gateway(key.clone());
+            let (counted_for, _, listeners) = self.admitted.get(&former)?;
+            let is_in_tenant = view.tenant_of(&key.namespace) == tenant;
+            let has_left = match view.gateway(key) {
+                None => is_in_tenant || *counted_for == tenant,
+                Some(_) => !is_in_tenant && *counted_for == tenant && !holds_hostname(key),
+            };
+            has_left.then(|| (former, listeners.clone()))
+        });
+        if let Some((former, listeners)) = former {
+            self.set(&former, None);
+            self.set(&host, Some((tenant, QuotaKind::Route, listeners)));
         }
     }
 
@@ -217,17 +274,22 @@ impl Quotas {
         }
     }
 
-    /// Admits an object, or releases it with `None`.
+    /// Admits a translated object, or releases it with `None`. A kept object is not released.
     pub(crate) fn set_admitted(
         &mut self,
         view: &Index,
         object: &QuotaObject,
         listeners: Option<AdmittedListeners>,
     ) {
-        self.set_admitted_as(view, object, object.kind(view), listeners);
+        if listeners.is_none() && self.kept.contains(object) {
+            return;
+        }
+        self.kept.remove(object);
+        self.count_as(view, object, object.kind(view), listeners);
     }
 
-    fn set_admitted_as(
+    /// Counts an object for the tenant that owns its namespace now.
+    fn count_as(
         &mut self,
         view: &Index,
         object: &QuotaObject,
@@ -235,17 +297,28 @@ impl Quotas {
         listeners: Option<AdmittedListeners>,
     ) {
         let new = listeners.map(|listeners| (view.tenant_of(object.namespace()), kind, listeners));
+        self.set(object, new);
+    }
+
+    fn set(&mut self, object: &QuotaObject, new: Option<(TenantId, QuotaKind, AdmittedListeners)>) {
         if self.admitted.get(object) == new.as_ref() {
             return;
+        }
+        if let QuotaObject::Gateway(key) = object {
+            let is_host = matches!(new, Some((_, QuotaKind::Route, _)));
+            self.hosts.set(&key.name, key, is_host);
         }
         if let Some((tenant, kind, listeners)) = self.admitted.remove(object) {
             self.count(&tenant, kind, &listeners, -1);
             self.freed.insert(tenant);
         }
-        if let Some((tenant, kind, listeners)) = new {
-            self.count(&tenant, kind, &listeners, 1);
-            self.admitted
-                .insert(object.clone(), (tenant, kind, listeners));
+        match new {
+            Some((tenant, kind, listeners)) => {
+                self.count(&tenant, kind, &listeners, 1);
+                self.admitted
+                    .insert(object.clone(), (tenant, kind, listeners));
+            }
+            None => drop(self.kept.remove(object)),
         }
     }
 

@@ -263,12 +263,13 @@ impl Translation {
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
         self.mark_users_of_platform_certificates(view, &mut dirty);
-        let moved_hosts = self
-            .unowned_names
+        self.unowned_names
             .settle(view, &self.settings, &self.claims, &mut dirty);
-        for host in moved_hosts {
-            self.quotas.hand_over(view, host);
+        for key in &dirty.gateways {
+            let holds_hostname = |key: &GatewayKey| self.unowned_names.holds_hostname(view, key);
+            self.quotas.hand_over(view, key, holds_hostname);
         }
+        self.quotas.recount_if_due(view);
         let mut update = Update {
             gateways: dirty.gateways,
             routes: dirty.routes,

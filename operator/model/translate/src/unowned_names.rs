@@ -56,12 +56,6 @@ impl NameHolder {
     }
 }
 
-/// The host of an Ingress that has left one namespace of a tenant, and continues in another.
-pub(crate) struct MovedHost {
-    pub(crate) from: GatewayKey,
-    pub(crate) to: GatewayKey,
-}
-
 /// The names of an object that had a holder before [`UnownedNames::offer`].
 pub(crate) struct HeldBefore(BTreeSet<String>);
 
@@ -77,6 +71,13 @@ impl UnownedNames {
         self.holders
             .get(name)
             .is_some_and(|holder| view.tenant_of(&holder.namespace) == view.tenant_of(namespace))
+    }
+
+    /// Whether a Gateway is the host of Ingresses, and its tenant holds the hostname or an alias.
+    pub(crate) fn holds_hostname(&self, view: &Index, key: &GatewayKey) -> bool {
+        let host = view.gateway_with_host_rights(key);
+        let mut listeners = host.into_iter().flat_map(|gateway| &gateway.listeners);
+        listeners.any(|listener| self.is_held_by(view, name_of(listener), &key.namespace))
     }
 
     /// Whether an object applies for a name.
@@ -99,15 +100,14 @@ impl UnownedNames {
         settings: &Settings,
         claims: &Claims,
         dirty: &mut Dirty,
-    ) -> Vec<MovedHost> {
+    ) {
         let names = self.changed_names(view, settings, dirty);
-        let (mut applications, mut last_holders) = (Vec::new(), Vec::new());
+        let mut applications = Vec::new();
         for name in &names {
-            let last_holder = match self.next_holder(view, name) {
+            match self.next_holder(view, name) {
                 Some(holder) => self.holders.insert(name.clone(), holder),
                 None => self.holders.remove(name),
             };
-            last_holders.extend(last_holder.map(|holder| (name, holder.namespace)));
             dirty.mark_parents(self.applicants.of(name).cloned());
             for key in self.with_room(name) {
                 applications.push((
@@ -130,12 +130,7 @@ impl UnownedNames {
                     .insert(name.clone(), NameHolder::new(view, &namespace));
             }
         }
-        let moved_hosts = last_holders
-            .iter()
-            .filter_map(|(name, namespace)| self.moved_host(view, name, namespace))
-            .collect();
         self.touched = names;
-        moved_hosts
     }
 
     /// Gives an object the names that are free, because it may have room now. Translate it next, and then call [`UnownedNames::confirm`].
@@ -328,25 +323,6 @@ impl UnownedNames {
         let next = namespace_in(&holder.last_tenant)
             .or_else(|| namespace_in(&view.tenant_of(&holder.namespace)))?;
         Some(NameHolder::new(view, next))
-    }
-
-    /// Only a Gateway with the same name continues a host. So an alias that becomes a host is no move: it had no room of its own.
-    fn moved_host(&self, view: &Index, name: &str, last_namespace: &str) -> Option<MovedHost> {
-        self.with_room(name).find_map(|key| {
-            let to = match key {
-                Parent::Gateway(to) if *to.namespace != *last_namespace => to,
-                _ => return None,
-            };
-            let from = GatewayKey::new(last_namespace, &to.name);
-            let has_left =
-                view.gateway(&from).is_none() || !self.is_held_by(view, name, last_namespace);
-            let continues =
-                ingress_host(view, key).is_some() && self.is_held_by(view, name, &to.namespace);
-            (has_left && continues).then(|| MovedHost {
-                from,
-                to: to.clone(),
-            })
-        })
     }
 
     /// Whether an object with priority gets a name that has a holder. A namespace that has left its tenant still serves the name, and so

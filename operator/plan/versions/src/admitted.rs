@@ -3,130 +3,168 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
-use api::{ListenerOwner, ObjectKey, TenantId};
-use api_snapshot::{Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
-use operator_index::{Dirty, Parent};
+use api::{GatewayKey, ListenerKey, ListenerOwner, TenantId};
+use api_snapshot::config::{GatewaySpec, ListenerSpec};
+use api_snapshot::tenancy::Reservation;
+use api_snapshot::{
+    Fact, FactKey, GatewayChain, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode,
+};
+use operator_index::{Index, Parent};
 use operator_objects::Unread;
-use operator_translate::status::listener_set_object;
-use operator_translate::{AdmittedListeners, NameHolder, QuotaObject};
+use operator_translate::{ANY_HOST, AdmittedListeners, NameHolder, QuotaObject};
 
-use crate::update::Translated;
+use crate::kept::committed_gateway;
 use crate::versions::Versions;
 
 impl Versions {
     /// Cost: O(committed entries).
     pub(crate) fn restore_admitted(&mut self, committed: &RoutingSnapshot) {
-        let mut admitted = BTreeMap::<QuotaObject, AdmittedListeners>::new();
-        let mut hostnames = BTreeMap::<_, BTreeSet<String>>::new();
-        let (mut holders, mut hosts) = (BTreeMap::new(), BTreeSet::new());
-        let reservations =
-            BTreeMap::from_iter(committed.facts().iter().filter_map(|(key, value)| {
-                let FactKey::ReservedName(name) = decode("fact key", key).ok()? else {
-                    return None;
-                };
-                let Fact::ReservedName(reservation) = decode("fact", value).ok()? else {
-                    return None;
-                };
-                Some((name, reservation))
-            }));
-        for (gateway, chain) in committed
-            .gateways()
-            .filter(|(_, chain)| !chain.removed_at_tip())
-        {
-            admitted
-                .entry(QuotaObject::Gateway(gateway.clone()))
-                .or_default();
-            let spec = crate::kept::committed_gateway(committed, gateway);
-            let is_member = spec
-                .as_ref()
-                .and_then(|spec| spec.sharing.as_ref()?.front())
-                .is_some();
-            let is_ingress_host = self.index.gateway_with_host_rights(gateway).is_some()
-                || spec
-                    .as_ref()
-                    .is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID);
-            hosts.extend(is_ingress_host.then(|| gateway.clone()));
-            hostnames
-                .entry((gateway.clone(), ListenerOwner::Gateway))
-                .or_default();
-            for (key, value) in chain.tip_entries().iter() {
-                match decode("entry key", key) {
-                    Ok(GatewayEntryKey::Rule(route, _)) if !is_derived_name(&route.name) => {
-                        admitted.insert(QuotaObject::Route(route), AdmittedListeners::new());
-                    }
-                    Ok(GatewayEntryKey::Listener(key)) => {
-                        if let Ok(GatewayEntry::Listener(listener)) = decode("entry", value) {
-                            // The quota may be the reason why it is closed.
-                            if !listener.is_closed {
-                                let object = Parent::of_owner(gateway, &key.owner).into();
-                                admitted
-                                    .entry(object)
-                                    .or_default()
-                                    .insert(key.clone(), listener.certificates.len() as i32);
-                            }
-                            if is_ingress_host
-                                || is_member
-                                    && listener
-                                        .hostname
-                                        .as_ref()
-                                        .is_some_and(|name| reservations.contains_key(name))
-                            {
-                                let name = listener
-                                    .hostname
-                                    .as_deref()
-                                    .unwrap_or(operator_translate::ANY_HOST);
-                                // The namespace can have left its tenant while no operator ran. A ListenerSet has no committed tenant.
-                                let tenant = match key.owner {
-                                    ListenerOwner::Gateway => spec.as_ref().map(|of| &of.tenant),
-                                    _ => reservations.get(name).map(|of| &of.tenant),
-                                };
-                                let parent = Parent::of_owner(gateway, &key.owner);
-                                holders.insert(name.to_owned(), self.name_holder(&parent, tenant));
-                            }
-                            hostnames
-                                .entry((gateway.clone(), key.owner))
-                                .or_default()
-                                .extend(listener.hostname);
-                        }
-                    }
-                    _ => {}
-                }
+        let mut taken = Taken {
+            reservations: reservations(committed),
+            ..Taken::default()
+        };
+        for (key, chain) in live_gateways(committed) {
+            taken.add_gateway(&self.index, committed, key, chain);
+        }
+        let translation = &mut self.translation;
+        translation.restore_quotas(&self.index, taken.objects, taken.hosts);
+        translation.restore_hostnames(taken.hostnames);
+        translation.restore_name_holders(taken.holders);
+        translation.restore_reservations(taken.reservations);
+    }
+
+    /// The objects whose committed entries stay while something cannot be read. Cost, if there is such a thing: O(admitted objects).
+    pub(crate) fn objects_that_keep_room(
+        &self,
+        committed: &RoutingSnapshot,
+        unread: &Unread,
+    ) -> BTreeSet<QuotaObject> {
+        let unreadable = self.unreadable(committed, unread);
+        if unreadable.is_empty() {
+            return BTreeSet::new();
+        }
+        let mut whole_gateways = Taken::default();
+        for (key, chain) in live_gateways(committed) {
+            if unreadable.includes_gateway(key) {
+                whole_gateways.add_gateway(&self.index, committed, key, chain);
             }
         }
-        self.translation
-            .restore_quotas(&self.index, admitted, &hosts);
-        self.translation.restore_hostnames(hostnames);
-        self.translation.restore_name_holders(holders);
-        self.translation.restore_reservations(reservations);
+        let parts = self.translation.admitted().filter(|object| match object {
+            QuotaObject::Gateway(_) => false,
+            QuotaObject::ListenerSet(key) => unreadable.includes_listener_set(key),
+            QuotaObject::Route(key) => unreadable.includes_route(key),
+        });
+        BTreeSet::from_iter(whole_gateways.objects.into_keys().chain(parts.cloned()))
+    }
+}
+
+/// The room and the hostnames that committed entries have taken.
+#[derive(Default)]
+struct Taken {
+    objects: BTreeMap<QuotaObject, AdmittedListeners>,
+    /// The Gateways of Ingresses, with their tenants.
+    hosts: BTreeMap<GatewayKey, TenantId>,
+    hostnames: BTreeMap<(GatewayKey, ListenerOwner), BTreeSet<String>>,
+    holders: BTreeMap<String, NameHolder>,
+    reservations: BTreeMap<String, Reservation>,
+}
+
+impl Taken {
+    fn add_gateway(
+        &mut self,
+        index: &Index,
+        committed: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        chain: &GatewayChain,
+    ) {
+        let spec = committed_gateway(committed, gateway);
+        self.objects
+            .entry(QuotaObject::Gateway(gateway.clone()))
+            .or_default();
+        self.hostnames
+            .entry((gateway.clone(), ListenerOwner::Gateway))
+            .or_default();
+        if let Some(spec) = &spec
+            && (spec.uid == DERIVED_GATEWAY_UID
+                || index.gateway_with_host_rights(gateway).is_some())
+        {
+            self.hosts.insert(gateway.clone(), spec.tenant.clone());
+        }
+        for (key, value) in chain.tip_entries().iter() {
+            match decode("entry key", key) {
+                Ok(GatewayEntryKey::Rule(route, _)) if !is_derived_name(&route.name) => {
+                    self.objects.entry(QuotaObject::Route(route)).or_default();
+                }
+                Ok(GatewayEntryKey::Listener(key)) => {
+                    if let Ok(GatewayEntry::Listener(listener)) = decode("entry", value) {
+                        if let Some(spec) = &spec {
+                            self.add_holder(index, gateway, spec, &key.owner, &listener);
+                        }
+                        self.add_listener(gateway, key, &listener);
+                    }
+                }
+                _ => {}
+            }
+        }
     }
 
-    /// Gives the room of objects that were deleted while no leader ran to those that wait. Returns whether there were any.
-    pub(crate) fn release_deleted(&mut self, unread: &Unread, all: &mut Translated) -> bool {
-        let (index, last_good) = (&self.index, &self.last_good);
-        let is_unreadable =
-            |key: ObjectKey| unread.contains(&key) || index.rejected(&key).is_some();
-        let may_exist = |object: &QuotaObject| match object {
-            QuotaObject::Gateway(key) => last_good.has_gateway(key),
-            QuotaObject::ListenerSet(key) => is_unreadable(listener_set_object(key)),
-            QuotaObject::Route(key) => is_unreadable(key.object()),
+    fn add_listener(&mut self, gateway: &GatewayKey, key: ListenerKey, listener: &ListenerSpec) {
+        let hostnames = self.hostnames.entry((gateway.clone(), key.owner.clone()));
+        hostnames.or_default().extend(listener.hostname.clone());
+        // The quota may be the reason why it is closed.
+        if !listener.is_closed {
+            let object = Parent::of_owner(gateway, &key.owner).into();
+            let listeners = self.objects.entry(object).or_default();
+            listeners.insert(key, listener.certificates.len() as i32);
+        }
+    }
+
+    /// The hosts of Ingresses hold their names. Other members of a shared address hold only reserved ones.
+    fn add_holder(
+        &mut self,
+        index: &Index,
+        gateway: &GatewayKey,
+        spec: &GatewaySpec,
+        owner: &ListenerOwner,
+        listener: &ListenerSpec,
+    ) {
+        let name = listener.hostname.as_deref().unwrap_or(ANY_HOST);
+        let reservation = self.reservations.get(name);
+        let is_member = spec.sharing.as_ref().is_some_and(|of| of.front().is_some());
+        let is_reserved = is_member && listener.hostname.is_some() && reservation.is_some();
+        if !is_reserved && !self.hosts.contains_key(gateway) {
+            return;
+        }
+        let parent = Parent::of_owner(gateway, owner);
+        // The namespace can have left its tenant while no operator ran. A ListenerSet has no committed tenant.
+        let last_tenant = match (owner, reservation) {
+            (ListenerOwner::Gateway, _) => spec.tenant.clone(),
+            (_, Some(reservation)) => reservation.tenant.clone(),
+            (_, None) => index.tenant_of(parent.namespace()),
         };
-        let has_released = self.translation.release_deleted(index, may_exist);
-        if has_released {
-            let mut admitted = self.translate_dirty(Dirty::default());
-            // A reconciliation compares all entries itself.
-            admitted.changes.gateways.clear();
-            all.append(admitted);
-        }
-        has_released
+        let holder = NameHolder {
+            namespace: parent.namespace().into(),
+            last_tenant,
+        };
+        self.holders.insert(name.to_owned(), holder);
     }
+}
 
-    fn name_holder(&self, parent: &Parent, committed_tenant: Option<&TenantId>) -> NameHolder {
-        let namespace = parent.namespace();
-        NameHolder {
-            namespace: namespace.into(),
-            last_tenant: committed_tenant
-                .cloned()
-                .unwrap_or_else(|| self.index.tenant_of(namespace)),
-        }
-    }
+fn live_gateways(
+    committed: &RoutingSnapshot,
+) -> impl Iterator<Item = (&GatewayKey, &GatewayChain)> {
+    let gateways = committed.gateways();
+    gateways.filter(|(_, chain)| !chain.removed_at_tip())
+}
+
+fn reservations(committed: &RoutingSnapshot) -> BTreeMap<String, Reservation> {
+    BTreeMap::from_iter(committed.facts().iter().filter_map(|(key, value)| {
+        let FactKey::ReservedName(name) = decode("fact key", key).ok()? else {
+            return None;
+        };
+        let Fact::ReservedName(reservation) = decode("fact", value).ok()? else {
+            return None;
+        };
+        Some((name, reservation))
+    }))
 }

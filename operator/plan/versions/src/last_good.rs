@@ -2,20 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::ingress::DERIVED_GATEWAY_UID;
 use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
 };
 use api_snapshot::config::{BackendTarget, PolicyField, PolicyTarget};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
-use operator_index::{Index, Parent, ServiceKey};
+use operator_index::{Index, ServiceKey};
 use operator_objects::Unread;
-use operator_objects::spec::Route;
-use operator_translate::status::{class_object, gateway_object, listener_set_object};
 use operator_translate::{Changes, Translation, permits_backend};
 
-use crate::kept::{KeptFacts, committed_gateway};
+use crate::kept::KeptFacts;
 use crate::kept_policies;
+use crate::unreadable::Unreadable;
 
 /// Committed entries whose objects cannot be read.
 ///
@@ -38,83 +36,34 @@ pub(crate) struct LastGood {
 }
 
 impl LastGood {
-    /// Finds the committed entries of objects that are rejected or unread, and of the `waiting` Ingresses and their Gateways.
-    /// Cost: O(committed entries).
-    pub(crate) fn of(
-        snapshot: &RoutingSnapshot,
-        translation: &Translation,
-        index: &Index,
-        unread: &Unread,
-        waiting: &BTreeSet<ObjectKey>,
-        has_known_state: impl Fn(&ObjectKey) -> bool,
-    ) -> Self {
+    /// Finds the committed entries of unreadable objects. Cost: O(committed entries).
+    pub(crate) fn of(unreadable: &Unreadable<'_>, translation: &Translation) -> Self {
+        let (snapshot, index, unread) = (unreadable.committed, unreadable.index, unreadable.unread);
         let mut last_good = Self {
             unread: unread.clone(),
             unread_grants: unread.clone(),
             ..Self::default()
         };
-        if unread.is_empty() && waiting.is_empty() && index.rejections().len() == 0 {
+        if unreadable.is_empty() {
             return last_good;
         }
-        // Above the limit of its namespace, an Ingress has no stored version.
-        let has_unread_ingresses =
-            |namespace: &str| !unread.any && unread.has_kind(Kind::Ingress, namespace);
-        let is_kept = |object: &ObjectKey| match object.source_ingress() {
-            Some(ingress) => {
-                waiting.contains(&ingress)
-                    || has_unread_ingresses(&ingress.namespace) && index.ingress(&ingress).is_none()
-            }
-            // The index also lacks a new object that is held, and a revived one whose pin has ended.
-            None => {
-                !has_known_state(object)
-                    && (index.rejected(object).is_some() || unread.contains(object))
-            }
-        };
-        let is_derived = |gateway: &GatewayKey| {
-            committed_gateway(snapshot, gateway).is_some_and(|spec| spec.uid == DERIVED_GATEWAY_UID)
-        };
-        let is_unreadable_gateway = |gateway: &GatewayKey| match index.gateway(gateway) {
-            None if is_derived(gateway) => {
-                waiting.contains(&gateway_object(gateway))
-                    || has_unread_ingresses(&gateway.namespace)
-            }
-            None => is_kept(&gateway_object(gateway)),
-            Some(found) => {
-                index.class(&found.class_name).is_none()
-                    && is_kept(&class_object(&found.class_name))
-            }
-        };
         let ours: BTreeSet<&GatewayKey> = translation.gateways().collect();
         for (gateway, chain) in snapshot.gateways() {
             if chain.removed_at_tip() {
                 continue;
             }
             if !ours.contains(gateway) {
-                let class = index
-                    .gateway(gateway)
-                    .and_then(|found| index.class(&found.class_name));
-                let front = class.and_then(|class| class.front());
-                let stays = is_unreadable_gateway(gateway)
-                    || front.is_some_and(|front| is_unreadable_gateway(&front));
-                if stays {
+                if unreadable.includes_gateway(gateway) {
                     last_good.gateways.insert(gateway.clone());
                 }
                 continue;
             }
-            let is_unreadable = |set: &ListenerSetKey| {
-                index.listener_set(set).is_none() && is_kept(&listener_set_object(set))
-            };
-            let keeps_route = |route: &RouteKey| match index.indexed_route(route) {
-                Some(found) => {
-                    found.has_listener_set
-                        && listener_sets(&found.unpack()).any(|set| is_unreadable(&set))
-                }
-                None => is_kept(&route.object()),
-            };
             let keeps_target = |target: &PolicyTarget| match kept_policies::listener_set_of(target)
             {
-                Some(set) => is_unreadable(set),
-                None => target.route().is_some_and(keeps_route),
+                Some(set) => unreadable.includes_listener_set(set),
+                None => target
+                    .route()
+                    .is_some_and(|key| unreadable.includes_route(key)),
             };
             let (mut policies, mut targets) = (Vec::new(), BTreeSet::new());
             for (key, value) in chain.tip_entries().iter() {
@@ -122,7 +71,7 @@ impl LastGood {
                     Ok(GatewayEntryKey::Rule(route, rule)) => (route, rule),
                     Ok(GatewayEntryKey::Listener(listener)) => {
                         if let ListenerOwner::ListenerSet(set) = &listener.owner
-                            && is_unreadable(set)
+                            && unreadable.includes_listener_set(set)
                         {
                             targets.insert(PolicyTarget::Listener(listener.clone()));
                             let listeners = last_good.listeners.entry(gateway.clone());
@@ -134,7 +83,8 @@ impl LastGood {
                         if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
                             && (keeps_target(&spec.target)
                                 || kept_policies::is_last_known_protection(index, &policy, &spec))
-                            && (index.request_policy(&policy).is_some() || is_kept(&policy))
+                            && (index.request_policy(&policy).is_some()
+                                || unreadable.may_exist(&policy))
                         {
                             let target = kept_policies::object_of(&spec.target);
                             let spec = match index.request_policy(&policy) {
@@ -152,7 +102,7 @@ impl LastGood {
                     }
                     _ => continue,
                 };
-                if !keeps_route(&route) {
+                if !unreadable.includes_route(&route) {
                     continue;
                 }
                 if let Ok(entry) = decode("entry", value) {
@@ -455,16 +405,6 @@ impl LastGood {
     }
 }
 
-/// The ListenerSets to which a route refers.
-fn listener_sets(route: &Route) -> impl Iterator<Item = ListenerSetKey> {
-    let parents = route.parent_refs.iter();
-    let parents = parents.filter_map(|parent| Parent::of(parent, &route.meta.namespace));
-    parents.filter_map(|parent| match parent {
-        Parent::ListenerSet(set) => Some(set),
-        Parent::Gateway(_) => None,
-    })
-}
-
 /// Number of routes that are attached to each listener. Cost: O(rules * their listeners).
 fn attached_routes(rules: &BTreeMap<GatewayEntryKey, GatewayEntry>) -> BTreeMap<ListenerKey, u32> {
     let mut attached = BTreeSet::new();
@@ -487,6 +427,7 @@ mod tests {
     use api::Revision;
     use api_snapshot::{Command, Delta, GatewayDelta, Op};
     use operator_objects::spec::{Event, Rejected};
+    use operator_translate::status::gateway_object;
 
     use super::*;
 
@@ -519,31 +460,15 @@ mod tests {
         let gateway = GatewayKey::new("team-a", "web");
         let snapshot = committed(&gateway);
         let (mut index, translation) = (Index::new(), Translation::new());
+        let last_good = |index: &Index, unread: &Unread| {
+            let unreadable = Unreadable::new(&snapshot, index, unread, BTreeSet::new(), |_| false);
+            LastGood::of(&unreadable, &translation)
+        };
         let none = Unread::default();
-        assert!(
-            LastGood::of(
-                &snapshot,
-                &translation,
-                &index,
-                &none,
-                &BTreeSet::new(),
-                |_| false
-            )
-            .is_empty()
-        );
+        assert!(last_good(&index, &none).is_empty());
         // An unreadable file, or a kind that the API server does not know yet.
         let any = Unread::any();
-        assert!(
-            LastGood::of(
-                &snapshot,
-                &translation,
-                &index,
-                &any,
-                &BTreeSet::new(),
-                |_| false
-            )
-            .has_gateway(&gateway)
-        );
+        assert!(last_good(&index, &any).has_gateway(&gateway));
         index.apply(Event::Reject(Rejected {
             ingress: None,
             key: gateway_object(&gateway),
@@ -553,28 +478,8 @@ mod tests {
             parents: Vec::new(),
             policy: Default::default(),
         }));
-        assert!(
-            LastGood::of(
-                &snapshot,
-                &translation,
-                &index,
-                &none,
-                &BTreeSet::new(),
-                |_| false
-            )
-            .has_gateway(&gateway)
-        );
+        assert!(last_good(&index, &none).has_gateway(&gateway));
         index.apply(Event::Delete(gateway_object(&gateway)));
-        assert!(
-            LastGood::of(
-                &snapshot,
-                &translation,
-                &index,
-                &none,
-                &BTreeSet::new(),
-                |_| false
-            )
-            .is_empty()
-        );
+        assert!(last_good(&index, &none).is_empty());
     }
 }

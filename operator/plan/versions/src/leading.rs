@@ -7,12 +7,14 @@ use api_snapshot::{
     Delta, Epoch, Fact, FactKey, GatewayEntry, GatewayEntryKey, Level, Op, RoutingSnapshot, decode,
 };
 use operator_objects::Unread;
+use operator_translate::Translation;
 
 use crate::decisions::ShardsOf;
 use crate::holds::Occasion;
 use crate::kept_hostnames::KeptHostnames;
 use crate::kept_policies;
 use crate::last_good::LastGood;
+use crate::unreadable::Unreadable;
 use crate::update::{Translated, Update};
 use crate::versions::Versions;
 
@@ -29,7 +31,8 @@ impl Versions {
     /// Cost: O(objects).
     pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
         self.forget_holds();
-        self.is_translated &= !self.specs.restore(committed, &mut self.index, unread);
+        let (index, outdated) = (&mut self.index, &mut self.outdated);
+        self.is_translated &= !self.specs.restore(committed, index, unread, outdated);
         self.restore_holds(committed, unread);
         self.ingresses.wait_for(&mut self.index, unread);
     }
@@ -37,11 +40,11 @@ impl Versions {
     /// Decides about all objects. The update lists no entries; the caller compares the whole translation with the committed state.
     pub fn review_all(&mut self, committed: &RoutingSnapshot, unread: &Unread) -> Update {
         self.restore_specs(committed, unread);
-        let mut all = self.translate_all();
+        let prepared = self.prepare_all();
+        let kept = self.objects_that_keep_room(committed, unread);
+        self.translation.keep_room(kept);
+        let mut all = self.finish(prepared, Translation::update_without_entries);
         self.find_kept_entries(committed, unread);
-        if self.release_deleted(unread, &mut all) {
-            self.find_kept_entries(committed, unread);
-        }
         if !self
             .end_unsafe_versions(committed, &mut all, Occasion::Reconciliation)
             .is_empty()
@@ -179,15 +182,21 @@ impl Versions {
         self.translation.needs_secret(gateway) || self.last_good.needs_secret(gateway)
     }
 
+    pub(crate) fn unreadable<'a>(
+        &'a self,
+        committed: &'a RoutingSnapshot,
+        unread: &'a Unread,
+    ) -> Unreadable<'a> {
+        let has_known_state = |key: &ObjectKey| {
+            self.is_held(key) || self.index.stands_in(key) && self.served_spec(key).is_none()
+        };
+        let waiting = self.ingresses.waiting();
+        Unreadable::new(committed, &self.index, unread, waiting, has_known_state)
+    }
+
     fn find_kept_entries(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
-        self.last_good = LastGood::of(
-            committed,
-            &self.translation,
-            &self.index,
-            unread,
-            &self.ingresses.waiting(),
-            |key| self.is_held(key) || self.index.stands_in(key) && self.served_spec(key).is_none(),
-        );
+        let last_good = LastGood::of(&self.unreadable(committed, unread), &self.translation);
+        self.last_good = last_good;
         if committed.level() >= Level::SPECS {
             self.last_good.limit_unread_grants(
                 self.index

@@ -35,6 +35,7 @@ mod last_good;
 mod leading;
 pub mod neighbourhood;
 mod specs;
+mod unreadable;
 mod update;
 mod versions;
 

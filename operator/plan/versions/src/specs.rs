@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use api::{Kind, ObjectKey};
 use api_snapshot::{FactKey, Level, Op, RoutingSnapshot, SpecSet, decode, encode};
-use operator_index::Index;
+use operator_index::{Dirty, Index};
 use operator_objects::spec::{Event, Object, PolicyTargetRef};
 use operator_objects::stored::{self, Identity, StoredTarget};
 use operator_objects::{Decoded, Unread, decode_admitted};
@@ -128,12 +128,14 @@ impl Specs {
         self.unshared += 1;
     }
 
-    /// Takes over the committed level and versions. Returns whether the index may have changed: then translate all objects. Cost: O(specs).
+    /// Takes over the committed level and versions. Returns whether the index may have changed: then translate all objects.
+    /// Adds what it deletes to `outdated`. Cost: O(specs).
     pub(crate) fn restore(
         &mut self,
         committed: &RoutingSnapshot,
         index: &mut Index,
         unread: &Unread,
+        outdated: &mut Dirty,
     ) -> bool {
         index.set_level(committed.level());
         let mut has_changed = std::mem::replace(&mut self.level, committed.level()) != self.level;
@@ -143,9 +145,9 @@ impl Specs {
                 index.set_last_valid(object);
             }
         }
-        let deleted = index.unread_objects().filter(|key| !unread.contains(key));
-        for key in Vec::from_iter(deleted.cloned()) {
-            index.apply(self.record(Event::Delete(key)));
+        let gone = index.unread_objects().filter(|key| !unread.contains(key));
+        for key in Vec::from_iter(gone.cloned()) {
+            outdated.merge(index.apply(self.record(Event::Delete(key))));
             has_changed = true;
         }
         // No spec has a key or a password, so the committed facts stand in for the Secrets of a broken file.

@@ -36,6 +36,13 @@ pub struct Versions {
     moved_namespaces: BTreeSet<String>,
 }
 
+/// What a translation must do, after the Ingresses have been converted.
+pub(crate) struct Prepared {
+    dirty: Dirty,
+    /// The Ingresses whose statuses may have changed.
+    ingresses: BTreeSet<ObjectKey>,
+}
+
 impl Versions {
     /// It has no objects.
     pub fn new(settings: operator_translate::Settings) -> Self {
@@ -117,11 +124,16 @@ impl Versions {
     /// Brings the translation of all objects up to date. Routes are nine tenths of the work, so they are
     /// translated again only if the committed state has changed what they depend on.
     pub fn translate_all(&mut self) -> Translated {
+        let all = self.prepare_all();
+        self.finish(all, Translation::update_without_entries)
+    }
+
+    pub(crate) fn prepare_all(&mut self) -> Prepared {
         let dirty = match std::mem::replace(&mut self.is_translated, true) {
             true => Dirty::all_but_routes(&self.index),
             false => Dirty::all(&self.index),
         };
-        self.update(dirty, Translation::update_without_entries)
+        self.prepare(dirty)
     }
 
     /// Translates the first objects on a follower, so that it need not when it is elected.
@@ -146,20 +158,21 @@ impl Versions {
             if let Event::Apply(policy @ Object::RequestPolicy(_)) = &event {
                 dirty.policies.insert(policy.key());
             }
+            if let Event::Delete(key) = &event {
+                self.translation.stop_keeping_room(key);
+            }
             dirty.merge(self.index.apply(self.specs.record(event)));
         }
         dirty
     }
 
     pub(crate) fn translate_dirty(&mut self, dirty: Dirty) -> Translated {
-        self.update(dirty, Translation::update)
+        let prepared = self.prepare(dirty);
+        self.finish(prepared, Translation::update)
     }
 
-    fn update(
-        &mut self,
-        mut dirty: Dirty,
-        translate: fn(&mut Translation, &Index, Dirty) -> Changes,
-    ) -> Translated {
+    /// Completes the index for a translation.
+    fn prepare(&mut self, mut dirty: Dirty) -> Prepared {
         dirty.merge(std::mem::take(&mut self.outdated));
         self.reset_held_fallbacks();
         let pool = self
@@ -177,6 +190,14 @@ impl Versions {
         self.changed_tenants.extend(dirty.tenants.iter().cloned());
         self.moved_namespaces
             .extend(dirty.namespaces.iter().cloned());
+        Prepared { dirty, ingresses }
+    }
+
+    pub(crate) fn finish(
+        &mut self,
+        Prepared { dirty, ingresses }: Prepared,
+        translate: fn(&mut Translation, &Index, Dirty) -> Changes,
+    ) -> Translated {
         let mut changes = translate(&mut self.translation, &self.index, dirty);
         changes.statuses.extend(ingresses);
         let gateways = std::mem::take(&mut changes.translated_gateways);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{GatewayKey, ListenerOwner, RouteKey, TenantId};
+use api::{GatewayKey, ListenerOwner, ObjectKey, RouteKey, TenantId};
 use api_pool::{Counts, DEFAULT_TENANT};
 use api_snapshot::tenancy::{Reservation, Sharing};
 use operator_index::{Dirty, Index, Parent, suffixes};
@@ -22,26 +22,37 @@ impl Translation {
         &mut self,
         view: &Index,
         committed: BTreeMap<QuotaObject, AdmittedListeners>,
-        hosts_of_ingresses: &BTreeSet<GatewayKey>,
+        hosts_of_ingresses: BTreeMap<GatewayKey, TenantId>,
     ) {
-        let affected = self
-            .quotas
-            .restore(view, committed, hosts_of_ingresses)
-            .into_iter();
-        self.outdated_routes
-            .extend(affected.filter_map(|object| match object {
-                QuotaObject::Route(route) => Some(route),
-                QuotaObject::Gateway(_) | QuotaObject::ListenerSet(_) => None,
-            }));
+        let affected = self.quotas.restore(view, committed, hosts_of_ingresses);
+        self.mark_outdated_routes(affected);
     }
 
-    /// Releases the room of the committed objects that were deleted while no leader ran. If it returns true, call an update next.
-    pub fn release_deleted(
-        &mut self,
-        view: &Index,
-        may_exist: impl Fn(&QuotaObject) -> bool,
-    ) -> bool {
-        self.quotas.release_deleted(view, may_exist)
+    /// The objects that count for a quota.
+    pub fn admitted(&self) -> impl Iterator<Item = &QuotaObject> {
+        self.quotas.admitted()
+    }
+
+    /// Lets these objects keep their room, because their committed entries stay while they cannot be read. Translate all Gateways next;
+    /// that update releases the room of all other objects that the index lacks.
+    pub fn keep_room(&mut self, kept: BTreeSet<QuotaObject>) {
+        let former = self.quotas.keep(kept);
+        self.mark_outdated_routes(former);
+    }
+
+    /// Ends the effect of [`Translation::keep_room`] for a deleted object.
+    pub fn stop_keeping_room(&mut self, deleted: &ObjectKey) {
+        if let Some(object) = QuotaObject::of(deleted) {
+            self.quotas.stop_keeping(&object);
+        }
+    }
+
+    fn mark_outdated_routes(&mut self, objects: Vec<QuotaObject>) {
+        let routes = objects.into_iter().filter_map(|object| match object {
+            QuotaObject::Route(route) => Some(route),
+            QuotaObject::Gateway(_) | QuotaObject::ListenerSet(_) => None,
+        });
+        self.outdated_routes.extend(routes);
     }
 
     /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.

@@ -4,7 +4,7 @@ use api::Kind;
 use api_snapshot::GatewayEntry;
 use operator_versions::neighbourhood::Drafts;
 
-use super::specs::read;
+use super::specs::{read, unread};
 use super::*;
 
 const SHARED_ADDRESS: &str =
@@ -62,11 +62,10 @@ impl Cluster {
     }
 
     fn follow(&mut self, key: &ObjectKey, event: Event) {
-        if self.world.planner.versions().keeps_because_of(key) {
-            self.world.planner.versions_mut().load(vec![event]);
-            self.world.resync(&Unread::default());
-        } else {
-            self.world.change(vec![event]);
+        let ends_keeping = self.world.planner.versions().keeps_because_of(key);
+        self.world.change(vec![event]);
+        if ends_keeping {
+            self.world.reconcile(&Unread::default());
         }
     }
 
@@ -488,8 +487,7 @@ fn an_ingress_above_its_quota_holds_no_host() {
     cluster.expect_also_after_restart("a/y b/z");
 }
 
-#[test]
-fn a_restart_gives_an_older_host_that_waits_no_room() {
+fn with_an_older_host_that_waits() -> Cluster {
     let mut cluster = Cluster::new(false);
     for manifest in [
         member("a"),
@@ -502,7 +500,12 @@ fn a_restart_gives_an_older_host_that_waits_no_room() {
     ] {
         cluster.apply(&manifest);
     }
-    cluster.expect_also_after_restart("a/served");
+    cluster
+}
+
+#[test]
+fn a_restart_gives_an_older_host_that_waits_no_room() {
+    with_an_older_host_that_waits().expect_also_after_restart("a/served");
 }
 
 #[test]
@@ -532,6 +535,128 @@ fn a_host_that_cannot_be_converted_keeps_its_room() {
     cluster.apply(&config_map(""));
     cluster.delete(&ingress("a/served", ""));
     assert!(serves_route(&cluster));
+}
+
+#[test]
+fn a_stranger_that_gets_a_hostname_gets_no_room_with_it() {
+    let mut cluster = Cluster::new(false);
+    let first = ingress("stranger/first", "shop.test");
+    for manifest in [
+        &tenant("quota: {routes: 0}"),
+        &member("a"),
+        &first,
+        &ingress("a/above-quota", "shop.test"),
+    ] {
+        cluster.apply(manifest);
+    }
+    cluster.delete(&first);
+    cluster.expect_also_after_restart("");
+}
+
+#[test]
+fn a_rejected_tenant_admits_no_more_after_a_restart() {
+    let mut cluster = with_an_older_host_that_waits();
+    cluster.store(&tenant("quota: {routes: 1}, typo: 1"));
+    cluster.restart();
+    assert_eq!(cluster.world.planner.index().rejections().len(), 1);
+    cluster.expect_also_after_restart("a/served");
+}
+
+#[test]
+fn a_host_keeps_its_room_when_its_wait_ends_while_its_front_is_unread() {
+    let mut cluster = with_an_older_host_that_waits();
+    let is_gateway = |key: &ObjectKey, _: &mut Event| Kind::of(key) == Some(Kind::Gateway);
+    let fronts = Vec::from_iter(cluster.objects.extract_if(.., is_gateway));
+    assert_eq!(fronts.len(), 1);
+    let mut only_fronts = Unread::default();
+    only_fronts.objects.insert(fronts[0].0.clone());
+    let mut both = unread(Kind::Service);
+    both.objects.clone_from(&only_fronts.objects);
+    cluster.start_follower();
+    cluster.world.planner.versions_mut().prepare_to_lead();
+    cluster.world.resync(&both);
+    cluster.world.reconcile(&only_fronts);
+    assert_eq!(cluster.served(), "a/served");
+    for (key, front) in fronts {
+        cluster.objects.insert(key.clone(), front.clone());
+        cluster.follow(&key, front);
+    }
+    cluster.expect_also_after_restart("a/served");
+}
+
+#[test]
+fn a_host_keeps_its_room_while_its_services_are_unread() {
+    let mut cluster = with_an_older_host_that_waits();
+    cluster.start_follower();
+    cluster.world.planner.versions_mut().prepare_to_lead();
+    cluster.world.resync(&unread(Kind::Service));
+    assert_eq!(cluster.served(), "a/served");
+    cluster.world.reconcile(&Unread::default());
+    cluster.expect_also_after_restart("a/served");
+}
+
+#[test]
+fn a_host_that_moves_while_it_waits_keeps_its_room() {
+    let first = ingress("a/first", "shop.test");
+    for deleted in [vec![first.clone()], vec![first.clone(), member("a")]] {
+        let mut cluster = Cluster::new(false);
+        for manifest in [
+            &tenant("quota: {routes: 1}"),
+            &member("a"),
+            &member("b"),
+            &first,
+            &ingress("b/above-quota", "blog.test"),
+            &ingress("b/second", "shop.test"),
+        ] {
+            cluster.apply(manifest);
+        }
+        for manifest in deleted.iter().chain([&config_map("")]) {
+            cluster.objects.remove(&key_of(manifest));
+        }
+        cluster.restart();
+        assert!(cluster.served().ends_with("b/second"), "{deleted:?}");
+        cluster.apply(&config_map(""));
+        cluster.expect_also_after_restart("b/second");
+    }
+}
+
+#[test]
+fn a_gateway_that_serves_gives_no_room_to_one_with_its_name() {
+    let mut cluster = Cluster::new(false);
+    let named_x = |namespace, host: &str| {
+        successor(namespace, host).replace(&format!(" name: {host}"), " name: x")
+    };
+    let second = "}, {name: two, protocol: HTTP, port: 80, hostname: two.test}]";
+    for manifest in [
+        tenant("quota: {routes: 1}"),
+        member("a"),
+        member("b"),
+        ingress("stranger/one", "one.test"),
+        named_x("a", "one.test").replace("}]", second),
+        named_x("b", "three.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    let gateways = cluster.world.committed.gateways().map(|(key, _)| key);
+    let named = Vec::from_iter(gateways.filter(|key| &*key.name == "x"));
+    assert_eq!(named, [&api::GatewayKey::new("a", "x")]);
+}
+
+#[test]
+fn a_host_that_is_deleted_while_no_operator_runs_makes_room_before_hostnames_are_given() {
+    let mut cluster = Cluster::new(false);
+    for manifest in [
+        tenant("quota: {routes: 1}"),
+        member("a"),
+        annotated("a/shop", "old.test", "server-alias: shop.test"),
+        ingress("stranger/waits", "shop.test"),
+    ] {
+        cluster.apply(&manifest);
+    }
+    assert_eq!(cluster.served(), "a/shop");
+    cluster.store(&ingress("a/shop", "shop.test"));
+    cluster.restart();
+    assert_eq!(cluster.served(), "a/shop");
 }
 
 #[test]

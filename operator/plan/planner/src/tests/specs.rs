@@ -42,6 +42,14 @@ fn manifests() -> Vec<String> {
     ]
 }
 
+/// All objects of a kind.
+pub(super) fn unread(kind: api::Kind) -> Unread {
+    Unread {
+        kinds: [(kind, None)].into(),
+        ..Unread::default()
+    }
+}
+
 /// With rejections. The folder has first seen the objects at `created_at`.
 pub(super) fn read(manifests: &[String], created_at: i64) -> Vec<Event> {
     let documents = parse(&manifests.join("---"))
@@ -84,6 +92,11 @@ impl World {
 
     pub(super) fn resync(&mut self, unread: &Unread) -> Plan {
         self.planner.restore(&self.committed);
+        self.reconcile(unread)
+    }
+
+    /// As a leader that stays the leader.
+    pub(super) fn reconcile(&mut self, unread: &Unread) -> Plan {
         let plan = self.planner.reconcile(&self.committed, unread).plan;
         assert!(plan.delta.level() <= self.committed.level());
         self.commit(plan.clone());
@@ -120,6 +133,58 @@ fn an_unread_restriction_stays_until_it_is_known_to_be_deleted() {
         ),
         (1, 3, 4)
     );
+}
+
+/// The names of the routes with committed rules.
+fn served_routes(world: &World) -> String {
+    let mut names = std::collections::BTreeSet::new();
+    for (_, chain) in world.committed.gateways() {
+        for (key, _) in chain.tip_entries().iter() {
+            if let Ok(GatewayEntryKey::Rule(route, _)) = decode("key", key) {
+                names.insert(route.name.to_string());
+            }
+        }
+    }
+    Vec::from_iter(names).join(" ")
+}
+
+#[test]
+fn a_route_of_a_broken_file_ends_when_the_repaired_file_lacks_it() {
+    let (mut world, mut others) = (World::at_level(2, &manifests()), manifests());
+    others.remove(2);
+    world.restart_with(read(&others, 1), &Unread::any());
+    assert_eq!(served_routes(&world), "shop");
+    world.reconcile(&Unread::default());
+    assert_eq!(served_routes(&world), "");
+}
+
+#[test]
+fn routes_keep_their_room_while_their_gateway_is_unread() {
+    let mut all = manifests();
+    all.push(route("blog", "web", "shop"));
+    let mut world = World::at_level(2, &all);
+    all[5] = format!("{TENANT}  quota: {{routes: 1}}\n");
+    world.restart_with(read(&all, 1), &Unread::default());
+    assert_eq!(world.planner.index().rejections().len(), 0);
+    let gateway = all.remove(1);
+    world.restart_with(read(&all, 1), &unread(api::Kind::Gateway));
+    assert_eq!(served_routes(&world), "blog shop");
+    world.planner.versions_mut().load(read(&[gateway], 1));
+    world.reconcile(&Unread::default());
+    assert_eq!(served_routes(&world), "blog shop");
+}
+
+#[test]
+fn a_deleted_route_of_an_unread_gateway_loses_its_room() {
+    let (mut world, mut others) = (World::at_level(2, &manifests()), manifests());
+    others.remove(1);
+    world.restart_with(read(&others, 1), &unread(api::Kind::Gateway));
+    let tenant = api::TenantId::Tenant("acme".into());
+    let routes = |world: &World| world.planner.versions().translation().used(&tenant).routes;
+    assert_eq!(routes(&world), 1);
+    let route = api::Kind::HttpRoute.object("team", "shop");
+    world.change(vec![Event::Delete(route)]);
+    assert_eq!(routes(&world), 0);
 }
 
 #[test]

@@ -1,0 +1,133 @@
+//! Decides which objects may exist although the index lacks them. Their committed entries stay, and keep their room in the quotas.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::ingress::DERIVED_GATEWAY_UID;
+use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey, TenantId};
+use api_snapshot::RoutingSnapshot;
+use operator_index::{Index, Parent};
+use operator_objects::Unread;
+use operator_objects::spec::Route;
+use operator_translate::status::{class_object, gateway_object, listener_set_object};
+
+use crate::kept::committed_gateway;
+
+/// The objects that are rejected or unread, and the Ingresses that wait for such objects.
+pub(crate) struct Unreadable<'a> {
+    pub(crate) committed: &'a RoutingSnapshot,
+    pub(crate) index: &'a Index,
+    pub(crate) unread: &'a Unread,
+    /// The waiting Ingresses, and the Gateways that their hosts can have.
+    waiting: BTreeSet<ObjectKey>,
+    /// The tenants that wait for a Gateway with a name.
+    waiting_tenants: BTreeMap<String, BTreeSet<TenantId>>,
+    /// Whether the index lacks an object on purpose: a new one that is held, or a revived one whose pin has ended.
+    has_known_state: Box<dyn Fn(&ObjectKey) -> bool + 'a>,
+}
+
+impl<'a> Unreadable<'a> {
+    pub(crate) fn new(
+        committed: &'a RoutingSnapshot,
+        index: &'a Index,
+        unread: &'a Unread,
+        waiting: BTreeSet<ObjectKey>,
+        has_known_state: impl Fn(&ObjectKey) -> bool + 'a,
+    ) -> Self {
+        let mut waiting_tenants = BTreeMap::<_, BTreeSet<_>>::new();
+        for key in &waiting {
+            if Kind::of(key) == Some(Kind::Gateway) {
+                let tenants = waiting_tenants.entry(key.name.to_string()).or_default();
+                tenants.insert(index.tenant_of(&key.namespace));
+            }
+        }
+        Self {
+            committed,
+            index,
+            unread,
+            waiting,
+            waiting_tenants,
+            has_known_state: Box::new(has_known_state),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.unread.is_empty() && self.waiting.is_empty() && self.index.rejections().len() == 0
+    }
+
+    /// Whether an object that the index lacks may exist.
+    pub(crate) fn may_exist(&self, object: &ObjectKey) -> bool {
+        match object.source_ingress() {
+            Some(ingress) => {
+                self.waiting.contains(&ingress)
+                    || self.has_unread_ingresses(&ingress.namespace)
+                        && self.index.ingress(&ingress).is_none()
+            }
+            None => {
+                !(self.has_known_state)(object)
+                    && (self.index.rejected(object).is_some() || self.unread.contains(object))
+            }
+        }
+    }
+
+    /// Whether a Gateway, its class or its front cannot be read.
+    pub(crate) fn includes_gateway(&self, key: &GatewayKey) -> bool {
+        let gateway = self.index.gateway(key);
+        let class = gateway.and_then(|gateway| self.index.class(&gateway.class_name));
+        let front = class.and_then(|class| class.front());
+        self.lacks_gateway_or_class(key)
+            || front.is_some_and(|front| self.lacks_gateway_or_class(&front))
+    }
+
+    pub(crate) fn includes_listener_set(&self, key: &ListenerSetKey) -> bool {
+        self.index.listener_set(key).is_none() && self.may_exist(&listener_set_object(key))
+    }
+
+    /// Whether a route, or a ListenerSet to which it refers, cannot be read.
+    pub(crate) fn includes_route(&self, key: &RouteKey) -> bool {
+        match self.index.indexed_route(key) {
+            Some(route) => {
+                route.has_listener_set
+                    && listener_sets(&route.unpack()).any(|set| self.includes_listener_set(&set))
+            }
+            None => self.may_exist(&key.object()),
+        }
+    }
+
+    fn lacks_gateway_or_class(&self, key: &GatewayKey) -> bool {
+        match self.index.gateway(key) {
+            None if let Some(spec) = committed_gateway(self.committed, key)
+                && spec.uid == DERIVED_GATEWAY_UID =>
+            {
+                self.waits_for_host(key, &spec.tenant) || self.has_unread_ingresses(&key.namespace)
+            }
+            None => self.may_exist(&gateway_object(key)),
+            Some(gateway) => {
+                self.index.class(&gateway.class_name).is_none()
+                    && self.may_exist(&class_object(&gateway.class_name))
+            }
+        }
+    }
+
+    /// The host can have moved to another namespace of its tenant, and its namespace to another tenant.
+    fn waits_for_host(&self, key: &GatewayKey, committed_tenant: &TenantId) -> bool {
+        self.waiting_tenants.get(&*key.name).is_some_and(|tenants| {
+            tenants.contains(committed_tenant)
+                || tenants.contains(&self.index.tenant_of(&key.namespace))
+        })
+    }
+
+    /// Above the limit of its namespace, an Ingress has no stored version.
+    fn has_unread_ingresses(&self, namespace: &str) -> bool {
+        !self.unread.any && self.unread.has_kind(Kind::Ingress, namespace)
+    }
+}
+
+/// The ListenerSets to which a route refers.
+fn listener_sets(route: &Route) -> impl Iterator<Item = ListenerSetKey> {
+    let parents = route.parent_refs.iter();
+    let parents = parents.filter_map(|parent| Parent::of(parent, &route.meta.namespace));
+    parents.filter_map(|parent| match parent {
+        Parent::ListenerSet(set) => Some(set),
+        Parent::Gateway(_) => None,
+    })
+}
