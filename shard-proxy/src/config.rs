@@ -11,7 +11,7 @@ use clap::Parser;
 use shard_proxy_forward::{Destinations, ForwardConfig, MemoryLimit};
 use shard_proxy_subscribe::{Certificates, ClientTls, FileTls, TokenTls, resident_bytes};
 
-use crate::memory;
+use crate::{allocator, memory};
 
 /// One shard of the pool: serves the Gateways that the operator places on it.
 #[derive(Debug, Parser)]
@@ -330,7 +330,7 @@ impl Config {
                 socket_bytes: memory::socket_buffers,
                 queued_bytes: memory::queued_bytes,
                 discard_on_close: memory::discard_on_close,
-                release: memory::release,
+                release: allocator::release,
             }),
             body_bytes_per_sec_min: self.body_bytes_per_sec_min,
             head_bytes_max: self.head_bytes_max,

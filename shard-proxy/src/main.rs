@@ -1,6 +1,7 @@
 //! The shard: workers for traffic, one runtime for all other tasks.
 
 mod admin;
+mod allocator;
 mod config;
 mod files;
 mod last_usage;
@@ -28,10 +29,6 @@ use crate::config::Config;
 use crate::plane::{ActivatedAt, ShardPlane};
 use crate::protected::Protected;
 
-/// Returns freed memory to the system. glibc keeps it: after all Gateways were deleted, a shard used as much memory as before.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// A shard without connections runs this long after the signal to stop, so that the operator gets its last report.
 const LAST_REPORT_TIME: Duration = Duration::from_millis(150);
 
@@ -39,6 +36,7 @@ const LAST_REPORT_TIME: Duration = Duration::from_millis(150);
 const RELEASE_INTERVAL: Duration = Duration::from_secs(5);
 
 fn main() -> anyhow::Result<()> {
+    allocator::turn_huge_pages_off();
     let config: Config = api_settings::parse()?;
     if config.exit_with_parent {
         api_settings::exit_with_parent().context("tie this process to its parent")?;
@@ -53,12 +51,12 @@ fn main() -> anyhow::Result<()> {
     runtime.block_on(run(config))
 }
 
-/// Releases the free memory of a control thread again and again. Workers release their own.
+/// Releases free memory again and again, also that in the cache of this thread. Workers empty their own caches.
 async fn release_memory() {
     let mut interval = tokio::time::interval(RELEASE_INTERVAL);
     loop {
         interval.tick().await;
-        memory::release();
+        allocator::release();
     }
 }
 

@@ -87,17 +87,6 @@ pub(crate) fn discard_on_close(socket: RawFd, peer: SocketAddr) {
     }
 }
 
-/// Returns the free memory of this thread, and of threads that have ended, to the system. Takes up to a few milliseconds.
-#[allow(unsafe_code)] // the crate has no safe function for it
-pub(crate) fn release() {
-    unsafe extern "C" {
-        /// Of mimalloc, which is the global allocator.
-        fn mi_collect(force: bool);
-    }
-    // SAFETY: may be called at any time; it only frees memory that is not in use.
-    unsafe { mi_collect(true) }
-}
-
 /// Number of client connections that need half of this memory.
 pub(crate) fn connections(limit: u64) -> usize {
     usize::try_from(limit / 2 / CONNECTION_BYTES).unwrap_or(usize::MAX)

@@ -57,7 +57,7 @@ pub(crate) fn rss_mib(pid: u32) -> f64 {
         .nth(1)
         .and_then(|pages| pages.parse().ok())
         .unwrap_or(0.0);
-    pages * 4096.0 / 1_048_576.0
+    pages * rustix::param::page_size() as f64 / 1_048_576.0
 }
 
 /// The most resident memory that a process has had, MiB.

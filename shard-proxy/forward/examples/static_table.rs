@@ -17,7 +17,7 @@ use shard_proxy_forward::{DataPlane, ForwardConfig, GatewayTable};
 
 /// As in the shard.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 type Failure = Box<dyn std::error::Error>;
 

@@ -40,8 +40,8 @@ pub struct MemoryLimit {
     /// Makes the kernel discard the buffers of an open socket when it is closed, if its peer still has this address. Otherwise, the data
     /// for a client that does not read would stay in memory for minutes.
     pub discard_on_close: fn(RawFd, SocketAddr),
-    /// Returns the free memory of the calling thread to the system. Each worker calls it at most once in 10 s, and only if the
-    /// use has changed.
+    /// Returns free memory to the system, also that in the cache of the calling thread. Each worker calls it at most once in 10 s, and
+    /// only if the use has changed. Near the limit, the guard calls it before it decides.
     pub release: fn(),
 }
 

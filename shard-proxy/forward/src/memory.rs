@@ -172,19 +172,26 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
         at: Instant::now(),
         percent: 0,
     };
+    let mut released_at: Option<Instant> = None;
     while !workers.iter().all(watch::Sender::is_closed) {
         // Without a connection, the guard could end nothing, and measuring would be most of the work of an idle shard.
         if level.idle_max.is_none() && load.load().connections == 0 {
             std::thread::park_timeout(REST);
         }
-        let socket_bytes = (limit.socket_bytes)();
-        let used_bytes = (limit.used_bytes)() + socket_bytes;
-        let max_bytes = limit.max_bytes;
+        let mut usage = Usage::measure(limit, load);
+        // The allocator keeps free pages for some seconds. No connection must end because of them.
+        if usage.is_raised && released_at.is_none_or(|at| at.elapsed() >= STEP) {
+            (limit.release)();
+            usage = Usage::measure(limit, load);
+            released_at = usage.is_raised.then(Instant::now);
+        }
+        let Usage {
+            bytes: used_bytes,
+            percent,
+            is_raised,
+        } = usage;
         let was_high = level.is_high;
         let was_raised = level.idle_max.is_some();
-        let percent = used_bytes / (max_bytes / 100).max(1);
-        let is_raised =
-            percent >= RAISED_PERCENT && by_clients(socket_bytes, load) >= max_bytes / CLIENTS_PART;
         let room =
             HIGH_PERCENT.saturating_sub(percent) as f64 / (HIGH_PERCENT - RAISED_PERCENT) as f64;
         level.idle_max = is_raised.then(|| IDLE_MAX.mul_f64(room).max(IDLE_MIN));
@@ -192,7 +199,7 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
         if level.is_high && !was_high {
             tracing::warn!(
                 used_bytes,
-                max_bytes,
+                max_bytes = limit.max_bytes,
                 "memory is nearly used up; ending the connections that need the most"
             );
         }
@@ -210,6 +217,29 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
             }
         }
         std::thread::sleep(if percent >= 50 { SHORT_STEP } else { STEP });
+    }
+}
+
+/// The memory that counts for the limit.
+struct Usage {
+    bytes: u64,
+    /// Of the limit.
+    percent: u64,
+    /// Whether it is near the limit, and clients cause a relevant part of it.
+    is_raised: bool,
+}
+
+impl Usage {
+    fn measure(limit: MemoryLimit, load: &PlaneMetrics) -> Self {
+        let socket_bytes = (limit.socket_bytes)();
+        let bytes = (limit.used_bytes)() + socket_bytes;
+        let percent = bytes / (limit.max_bytes / 100).max(1);
+        Self {
+            bytes,
+            percent,
+            is_raised: percent >= RAISED_PERCENT
+                && by_clients(socket_bytes, load) >= limit.max_bytes / CLIENTS_PART,
+        }
     }
 }
 

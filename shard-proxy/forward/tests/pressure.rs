@@ -58,3 +58,35 @@ fn the_connection_with_the_most_requests_ends_first() {
     assert_eq!(status(&shard.connect().get("/quick")), 200);
     assert_eq!(shard.counter(names::CONNECTION_FAILURES, "memory"), 1);
 }
+
+#[test]
+fn memory_that_a_release_returns_ends_no_connection() {
+    static FREE_BYTES: AtomicU64 = AtomicU64::new(0);
+    let backend = Scripted::new(|_, stream, _| while stream.read(&mut [0]).is_ok_and(|n| n > 0) {});
+    let shard = Shard::with(vec![rule("/", &[("a", 1)], vec![])], |config| {
+        config.memory = Some(MemoryLimit {
+            max_bytes: MAX_BYTES,
+            used_bytes: || FREE_BYTES.load(Ordering::SeqCst),
+            socket_bytes: || 0,
+            queued_bytes: |_| 0,
+            discard_on_close: |_, _| {},
+            // Only the guard counts: workers also release, but too rarely.
+            release: || {
+                if std::thread::current().name() == Some("memory") {
+                    FREE_BYTES.store(0, Ordering::SeqCst);
+                }
+            },
+        });
+    });
+    shard.backend("a", BackendProtocol::Http1, &[backend.address]);
+    let mut busy = shard.connect();
+    busy.write(&http2_requests());
+    let requests = || shard.plane.load().requests_in_flight;
+    wait_for(|| (requests() == u64::from(REQUESTS)).then_some(()));
+    for _ in 0..3 {
+        FREE_BYTES.store(MAX_BYTES * 9 / 10, Ordering::SeqCst);
+        wait_for(|| (FREE_BYTES.load(Ordering::SeqCst) == 0).then_some(()));
+    }
+    assert_eq!(requests(), u64::from(REQUESTS));
+    assert_eq!(shard.counter(names::CONNECTION_FAILURES, "memory"), 0);
+}

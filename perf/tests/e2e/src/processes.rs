@@ -31,7 +31,7 @@ fn memory_mib(pid: u32) -> (f64, f64) {
     let mut fields = text.split_whitespace().skip(1);
     let mut next = || {
         let pages: Option<f64> = fields.next().and_then(|pages| pages.parse().ok());
-        pages.unwrap_or(0.0) * 4096.0 / 1_048_576.0
+        pages.unwrap_or(0.0) * rustix::param::page_size() as f64 / 1_048_576.0
     };
     (next(), next())
 }

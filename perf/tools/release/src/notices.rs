@@ -148,5 +148,6 @@ mod tests {
             assert!(!has(name), "{name} is not linked, or is ours");
         }
         assert!(text.contains("Microsoft Corporation"), "mimalloc's licence");
+        assert!(text.contains("Jason Evans"), "jemalloc's licence");
     }
 }

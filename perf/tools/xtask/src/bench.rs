@@ -16,7 +16,7 @@ pub(crate) const PROGRAMS: &[&str] = &["operator", "shard-proxy", "operator-cli"
 
 /// Runs the benchmark that the first argument names.
 pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
-    setup::protobuf()?;
+    setup::build_tools()?;
     let name = arguments.first().cloned().unwrap_or_default();
     if name == "cluster" {
         let flags = ["--propagation".into(), "--release".into()];

@@ -105,7 +105,7 @@ pub(crate) fn home() -> PathBuf {
 
 /// Builds `packages` with optimisation, or else all programs as the tests do, and returns the folder of the programs.
 fn programs_of(packages: &[&str], is_optimised: bool) -> Result<PathBuf, String> {
-    setup::protobuf()?;
+    setup::build_tools()?;
     match is_optimised {
         true => build_packages(packages, "release"),
         false => build::programs(),

@@ -47,7 +47,7 @@ pub(crate) struct Options {
 
 /// Fuzzes one target. Inputs from earlier runs stay in the target folder.
 pub(crate) fn start(options: &Options) -> Result<(), String> {
-    setup::protobuf()?;
+    setup::build_tools()?;
     setup::packages(&[("g++", "/usr/bin/g++")])?;
     let name = options.name.as_str();
     let committed = root().join(format!("perf/tests/fuzz/inputs/{name}.txt"));

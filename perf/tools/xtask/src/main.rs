@@ -177,7 +177,7 @@ fn main() -> ExitCode {
 
 fn up(arguments: Vec<OsString>) -> Result<(), String> {
     let began = std::time::Instant::now();
-    setup::protobuf()?;
+    setup::build_tools()?;
     let set_up = began.elapsed();
     let bin = workspace::build_packages(PROGRAMS, "up")?;
     eprintln!(

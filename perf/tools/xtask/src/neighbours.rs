@@ -42,7 +42,7 @@ pub(crate) fn start(options: &Options) -> Result<(), String> {
         if needs_cluster(&String::from_utf8_lossy(&list.stdout), &options.names)? {
             cluster::install_node_packages()?;
         }
-        setup::protobuf()?;
+        setup::build_tools()?;
         command
             .args(options.keep.then_some("-keep"))
             .args(&options.names)

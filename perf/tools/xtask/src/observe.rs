@@ -42,7 +42,7 @@ fn install_one(name: &str, tools: &Path) -> Result<(), String> {
 
 /// `observe --test`
 pub(crate) fn test(filters: &[OsString]) -> Result<(), String> {
-    setup::protobuf()?;
+    setup::build_tools()?;
     setup::packages(&[("curl", "/usr/bin/curl"), ("openssl", "/usr/bin/openssl")])?;
     let browser = setup::chromium()?;
     let tools = install()?;

@@ -25,7 +25,7 @@ pub(crate) fn start(arguments: &[OsString]) -> Result<(), String> {
     if !has("--help") && !has("-h") {
         install_packages(command())?;
         if !has("--test-only") {
-            setup::protobuf()?;
+            setup::build_tools()?;
         }
         if !has("--no-cluster") {
             match cluster::obstacle() {

@@ -115,8 +115,14 @@ fn install(names: &[&str]) -> Result<(), String> {
     run(quiet(&arguments)).map_err(|error| format!("{error}; try it yourself: {install}"))
 }
 
-/// Installs protoc, which each build needs for the gRPC messages. Without root, it is unpacked in the target folder.
-pub(crate) fn protobuf() -> Result<(), String> {
+/// Installs what each build needs: make for the shard's allocator, and protoc for the gRPC messages.
+pub(crate) fn build_tools() -> Result<(), String> {
+    packages(&[("make", "make")])?;
+    protobuf()
+}
+
+/// Without root, protoc is unpacked in the target folder.
+fn protobuf() -> Result<(), String> {
     const PACKAGES: &[&str] = &["protobuf-compiler", "libprotobuf-dev"];
     let has_includes = |protoc: PathBuf| {
         let program = protoc.canonicalize().unwrap_or(protoc);

@@ -17,7 +17,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn start(options: &Options) -> Result<(), String> {
-    crate::setup::protobuf()?;
+    crate::setup::build_tools()?;
     let mut command = cargo();
     match options.release {
         true => drop(command.args([

@@ -125,7 +125,7 @@ fn require_programs(name: &str) -> Result<(), &'static str> {
 
 /// Runs the suite that the first argument names. Without arguments, runs all and prints a table.
 pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
-    setup::protobuf()?;
+    setup::build_tools()?;
     let Some(name) = arguments.first() else {
         return run_all();
     };

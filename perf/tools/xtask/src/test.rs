@@ -178,7 +178,7 @@ fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
 fn prepare(stages: &mut Stages, tests: ToolsFor) -> Result<Nextest, String> {
     stages.run_unrecorded("format", lints::format)?;
     stages.run_required("set-up", || {
-        setup::protobuf()?;
+        setup::build_tools()?;
         setup::program("curl", "curl")?;
         setup::program("openssl", "openssl")
     })?;

@@ -28,7 +28,7 @@ pub(super) fn report<P: Plane>(plane: &P, heartbeat: Option<Heartbeat>) -> FromS
     }
 }
 
-/// Resident memory of this process: the second field of `/proc/self/statm`, in pages of 4 KiB.
+/// Resident memory of this process: the second field of `/proc/self/statm`, in bytes.
 /// 0 if it is not known.
 pub fn resident_bytes() -> u64 {
     // It stays open: the guard of the memory reads it ten times a second, also when the process has no free descriptor.
@@ -39,5 +39,13 @@ pub fn resident_bytes() -> u64 {
         .map_or(0, |file| file.read_at(&mut bytes, 0).unwrap_or(0));
     let text = str::from_utf8(&bytes[..length]).unwrap_or_default();
     let pages = text.split_whitespace().nth(1);
-    pages.and_then(|pages| pages.parse().ok()).unwrap_or(0) * 4096
+    pages.and_then(|pages| pages.parse().ok()).unwrap_or(0) * page_bytes()
+}
+
+/// Kernels for arm64 also have pages of 16 or 64 KiB.
+#[allow(unsafe_code)] // the safe function of rustix crashes under valgrind, which counts the shard's instructions
+fn page_bytes() -> u64 {
+    // SAFETY: it only returns a number.
+    let bytes = unsafe { libc::sysconf(libc::_SC_PAGESIZE) };
+    u64::try_from(bytes).unwrap_or(0)
 }
