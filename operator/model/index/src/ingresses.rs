@@ -20,6 +20,8 @@ pub struct HostRights {
     pub class: String,
     /// Whether each namespace can take the requests for unknown hosts. Otherwise, only the platform can.
     pub can_catch_all: bool,
+    /// Whether the Ingresses of all tenants serve a host together, unless a Tenant owns it.
+    pub shares_hosts: bool,
 }
 
 #[derive(Debug, Default)]
@@ -64,6 +66,12 @@ impl Index {
     /// `None` if the installation serves no Ingresses.
     pub fn host_rights(&self) -> Option<&HostRights> {
         self.ingresses.rights.as_ref()
+    }
+
+    /// Whether the Ingresses of all tenants serve this host together.
+    pub fn is_shared_host(&self, host: &str) -> bool {
+        self.host_rights().is_some_and(|rights| rights.shares_hosts)
+            && self.hostname_owner(host).is_none()
     }
 
     /// An Ingress of any class.
@@ -143,15 +151,22 @@ impl Index {
                 && gateway().is_some_and(|gateway| gateway.meta.uid == DERIVED_GATEWAY_UID)
     }
 
-    /// The Gateway, if it has the [`HostRights`]: it is derived, or has replaced a derived one. Such a Gateway is exempt from some quotas,
-    /// so it must not have more than an Ingress can.
+    /// The Gateway, if it has the [`HostRights`].
     pub fn gateway_with_host_rights(&self, key: &GatewayKey) -> Option<&Gateway> {
         let (rights, gateway) = (self.host_rights()?, self.gateway(key)?);
+        rights.apply_to(gateway).then_some(gateway)
+    }
+}
+
+impl HostRights {
+    /// Whether a Gateway is derived, or has replaced a derived one. Such a Gateway is exempt from some quotas, so it must not have more
+    /// than an Ingress can.
+    pub fn apply_to(&self, gateway: &Gateway) -> bool {
         let mut tls = gateway
             .listeners
             .iter()
             .filter_map(|listener| listener.tls.as_ref());
-        let has_rights = gateway.class_name == rights.class
+        gateway.class_name == self.class
             && gateway
                 .meta
                 .labels
@@ -159,7 +174,6 @@ impl Index {
                 .is_some_and(|value| value == "true")
             && gateway.listeners.len() <= HOST_LISTENERS_MAX
             && gateway.allowed_listeners == AllowedNamespaces::None
-            && tls.all(|tls| tls.certificate_refs.len() <= HOST_CERTIFICATES_MAX);
-        has_rights.then_some(gateway)
+            && tls.all(|tls| tls.certificate_refs.len() <= HOST_CERTIFICATES_MAX)
     }
 }

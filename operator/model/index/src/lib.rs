@@ -48,6 +48,7 @@ mod dependents;
 mod dirty;
 mod extensions;
 mod fallbacks;
+pub mod host_names;
 mod ingresses;
 mod links;
 mod lookup;

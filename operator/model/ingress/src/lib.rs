@@ -57,7 +57,7 @@ use self::ingress::Ingress;
 pub use self::ingress::is_ingress;
 use self::names::Naming;
 pub use self::objects::{Generated, document, prune};
-pub use self::served::{Parallel, Report, Served, Settings, version};
+pub use self::served::{Parallel, Report, Served, Settings, is_gateway_of, version};
 use self::services::Services;
 use self::settings::{Annotated, Surroundings};
 pub use self::stores::config_maps_of;

@@ -2,10 +2,9 @@
 
 use api::ingress::{is_derived_name, name_prefix};
 use api::{Kind, ObjectKey};
+use operator_index::host_names::{NAME_BYTES_MAX, shortened};
 use serde_json::Value;
 
-/// Names in manifests are also values of labels.
-const NAME_BYTES_MAX: usize = 63;
 /// A reference can have 253 bytes, and the other parts of a derived name need up to 103.
 const INGRESS_NAME_BYTES_MAX: usize = 150;
 
@@ -45,26 +44,4 @@ impl Naming<'_> {
             ),
         }
     }
-}
-
-/// The name of the Gateway of a host. It must never change, because the output of `migrate` replaces a derived Gateway by its name.
-pub(crate) fn gateway_name(host: &str) -> String {
-    // Such a host must not get the name of a wildcard.
-    let host = &host.replace("any--host", "any--host-0");
-    let host = if host.is_empty() { "*" } else { host.as_str() };
-    shortened(&host.replace('*', "any--host"), NAME_BYTES_MAX)
-}
-
-/// The name of the derived Gateway if an unrelated Gateway has the usual one.
-pub(crate) fn spare_gateway_name(host: &str) -> String {
-    shortened(&format!("host:{}", gateway_name(host)), NAME_BYTES_MAX)
-}
-
-fn shortened(name: &str, bytes_max: usize) -> String {
-    if name.len() <= bytes_max {
-        return name.to_owned();
-    }
-    let hash = &blake3::hash(name.as_bytes()).to_hex()[..8];
-    let start = &name[..name.floor_char_boundary(bytes_max - hash.len() - 1)];
-    format!("{}-{hash}", start.trim_end_matches(['.', '-']))
 }

@@ -27,18 +27,18 @@ use std::sync::Arc;
 
 use api::{GatewayKey, Kind, Name, ObjectKey};
 use api_snapshot::Level;
+use operator_index::host_names::gateway_name;
 use operator_index::{Dirty, Index, Multimap};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
 
 use self::controller_config::ControllerConfig;
 use self::derive::{Context, Derived, Documents, NewObjects};
-pub use self::report::{Report, version};
+pub use self::report::{Report, is_gateway_of, version};
 pub use self::settings::Settings;
 use self::settings::Site;
 use self::stored::Input;
 use crate::finding::{Finding, Findings, Verdict};
-use crate::names::{gateway_name, spare_gateway_name};
 use crate::stores::{MAP_ANNOTATIONS, config_maps_of};
 
 /// A site is not converted while objects of these kinds are unread, because its routes would lose their backends or policies. For an unread
@@ -219,9 +219,9 @@ impl Served {
             self.outdated.extend(self.sites.values().flatten().cloned());
         }
         let mut waiting = BTreeMap::<_, BTreeSet<_>>::new();
-        for (ingress, site) in self.waiting_sites() {
+        for (ingress, host) in self.waiting() {
             let hosts = waiting.entry(ingress.namespace.clone()).or_default();
-            hosts.insert(site.host.clone());
+            hosts.insert(host.to_owned());
         }
         index.set_waiting_hosts(waiting);
     }
@@ -239,23 +239,16 @@ impl Served {
         !self.blocked.is_empty() || self.do_all_wait() && !self.sites.is_empty()
     }
 
-    /// The Ingresses that are not converted, and the Gateways that their hosts can have. Cost: O(Ingresses).
-    pub fn waiting(&self) -> BTreeSet<ObjectKey> {
-        let mut objects = BTreeSet::new();
-        for (ingress, site) in self.waiting_sites() {
-            objects.insert(ingress.clone());
-            objects.extend(
-                [gateway_name, spare_gateway_name]
-                    .map(|name| Kind::Gateway.object(&ingress.namespace, &name(&site.host))),
-            );
-        }
-        objects
-    }
-
-    fn waiting_sites(&self) -> impl Iterator<Item = (&ObjectKey, &Site)> {
-        let all = self.sites.iter();
+    /// The Ingresses that are not converted, once with each of their hosts. Cost, if there are any: O(Ingresses).
+    pub fn waiting(&self) -> impl Iterator<Item = (&ObjectKey, &str)> {
+        let all = self
+            .has_waiting()
+            .then_some(&self.sites)
+            .into_iter()
+            .flatten();
         all.flat_map(|(ingress, sites)| sites.iter().map(move |site| (ingress, site)))
             .filter(|(_, site)| self.is_waiting(site))
+            .map(|(ingress, site)| (ingress, site.host.as_str()))
     }
 
     fn is_waiting(&self, site: &Site) -> bool {
@@ -347,7 +340,7 @@ impl Served {
         self.config_maps
             .extend(maps.map(|maps| (key.clone(), maps)));
         let hosts = served.into_iter().flat_map(|ingress| &ingress.hosts);
-        let new = Vec::from_iter(hosts.map(|host| self.settings.site(index, &key.namespace, host)));
+        let new = Vec::from_iter(hosts.map(|host| Site::of(index, &key.namespace, host)));
         if !is_edited && self.sites.get(key) == Some(&new) {
             return;
         }
@@ -358,9 +351,8 @@ impl Served {
             for site in sites {
                 self.ingresses_by_site.set(&site, key, is_member);
                 // The edits of a stranger must not cause work for all users of a common authorizer.
-                let is_trusted = |service: &ObjectKey| {
-                    self.settings.site(index, &service.namespace, &site.host) == site
-                };
+                let is_trusted =
+                    |service: &ObjectKey| Site::of(index, &service.namespace, &site.host) == site;
                 let concerns_all = !is_edited
                     || site.tenant.is_none()
                     || self.settings.authorizers.iter().any(is_trusted);

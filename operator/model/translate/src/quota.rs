@@ -4,15 +4,17 @@
 //! translation depends on the past. A new leader reads the admitted objects from the committed state. A route without
 //! committed rules loses its room then.
 
+mod hosts;
 mod listeners;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::reasons;
 use api::{
-    GatewayKey, Kind, ListenerKey, ListenerSetKey, Name, ObjectKey, RouteKey, TenantId, Timestamp,
+    GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, RouteKey, TenantId, Timestamp,
 };
 use api_pool::Counts;
+use operator_index::host_names::host_id;
 use operator_index::{Index, Multimap, Parent};
 
 pub(crate) use self::listeners::ListenerQuota;
@@ -33,12 +35,27 @@ pub enum QuotaObject {
 /// The admitted listeners of an object, each with its number of certificates. Empty for a route.
 pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
 
+/// What an admitted object takes from a quota.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Room {
+    tenant: TenantId,
+    kind: QuotaKind,
+    listeners: AdmittedListeners,
+}
+
+impl Room {
+    /// True for a route, and for the Gateway of a host.
+    fn is_one_route(&self) -> bool {
+        self.kind == QuotaKind::Route
+    }
+}
+
 /// The admitted objects, and those that wait for room. Bound: one entry for each Gateway, ListenerSet and route.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
-    admitted: BTreeMap<QuotaObject, (TenantId, QuotaKind, AdmittedListeners)>,
-    /// The admitted hosts of Ingresses, by the name of their Gateway.
-    hosts: Multimap<Name, GatewayKey>,
+    admitted: BTreeMap<QuotaObject, Room>,
+    /// The admitted hosts of Ingresses, by their [`host_id`].
+    hosts: Multimap<String, GatewayKey>,
     /// Admitted objects that cannot be translated, but whose committed entries stay. They keep their room.
     kept: BTreeSet<QuotaObject>,
     /// Whether [`Quotas::recount_if_due`] has work.
@@ -148,22 +165,32 @@ impl Quotas {
     ) -> Vec<QuotaObject> {
         let mut affected = Vec::from_iter(std::mem::take(&mut self.waiting).into_keys());
         self.queues.clear();
+        let committed_kind = |object: &QuotaObject| match object {
+            QuotaObject::Gateway(key) if hosts.contains_key(key) => QuotaKind::Route,
+            QuotaObject::Gateway(_) => QuotaKind::Gateway,
+            _ => object.kind(view),
+        };
         let admitted = self.admitted.iter();
-        let changed = admitted.filter_map(|(object, (.., own))| {
+        let changed = admitted.filter_map(|(object, own)| {
             let listeners = committed.remove(object);
-            (listeners.as_ref() != Some(own)).then(|| (object.clone(), listeners))
+            let is_same =
+                listeners.as_ref() == Some(&own.listeners) && own.kind == committed_kind(object);
+            (!is_same).then(|| (object.clone(), listeners))
         });
         let changed = Vec::from_iter(changed);
         let added = committed.into_iter().map(|(object, of)| (object, Some(of)));
         for (object, listeners) in changed.into_iter().chain(added) {
-            self.count_as(view, &object, object.kind(view), listeners);
+            self.count_as(view, &object, committed_kind(&object), listeners);
             affected.extend(object.created_at(view).map(|_| object));
         }
         // A namespace can have left its tenant while no leader ran. The host then stays with the tenant; see `hand_over`.
         for (key, tenant) in hosts {
             let host = QuotaObject::Gateway(key);
-            let listeners = self.admitted.get(&host).map(|(.., of)| of.clone());
-            self.set(&host, listeners.map(|of| (tenant, QuotaKind::Route, of)));
+            let room = self.admitted.get(&host).map(|room| Room {
+                tenant,
+                ..room.clone()
+            });
+            self.set(&host, room);
         }
         affected
     }
@@ -193,16 +220,15 @@ impl Quotas {
             return;
         }
         let mut outdated = Vec::new();
-        for (object, (tenant, kind, listeners)) in &self.admitted {
+        for (object, room) in &self.admitted {
             let is_missing = object.created_at(view).is_none();
             // It stays with its tenant, because it can continue in another namespace.
-            let is_waiting_host = is_missing
-                && *kind == QuotaKind::Route
-                && matches!(object, QuotaObject::Gateway(_));
+            let is_waiting_host =
+                is_missing && room.is_one_route() && matches!(object, QuotaObject::Gateway(_));
             if is_missing && !self.kept.contains(object) {
-                outdated.push((object.clone(), *kind, None));
-            } else if !is_waiting_host && *tenant != view.tenant_of(object.namespace()) {
-                outdated.push((object.clone(), *kind, Some(listeners.clone())));
+                outdated.push((object.clone(), room.kind, None));
+            } else if !is_waiting_host && room.tenant != view.tenant_of(object.namespace()) {
+                outdated.push((object.clone(), room.kind, Some(room.listeners.clone())));
             }
         }
         for (object, kind, listeners) in outdated {
@@ -216,46 +242,17 @@ impl Quotas {
 
     /// Counts an admitted object for the tenant that owns its namespace now. Returns whether it is admitted.
     pub(crate) fn refresh(&mut self, view: &Index, object: &QuotaObject) -> bool {
-        let Some((_, counted_as, listeners)) = self.admitted.get(object).cloned() else {
+        let Some(room) = self.admitted.get(object).cloned() else {
             return false;
         };
         if object.created_at(view).is_none() {
             return true;
         }
         let kind = object.kind(view);
-        // Otherwise, a host could become a Gateway above the quota.
-        let stays = (counted_as, kind) != (QuotaKind::Route, QuotaKind::Gateway);
-        self.count_as(view, object, kind, stays.then_some(listeners));
+        // An edit, for example of a label, can turn a Gateway into a host or back. It must then pass the other quota.
+        let stays = room.kind == kind;
+        self.count_as(view, object, kind, stays.then_some(room.listeners));
         stays
-    }
-
-    /// Gives a host the room that it has had in another namespace of its tenant. Otherwise, an older object that waits could get the room,
-    /// and another tenant the hostname. Only a Gateway with the same name continues a host, so an alias that becomes a host gets no room.
-    pub(crate) fn hand_over(
-        &mut self,
-        view: &Index,
-        to: &GatewayKey,
-        holds_hostname: impl Fn(&GatewayKey) -> bool,
-    ) {
-        let host = QuotaObject::Gateway(to.clone());
-        if self.admitted.contains_key(&host) || !holds_hostname(to) {
-            return;
-        }
-        let tenant = view.tenant_of(&to.namespace);
-        let former = self.hosts.of(&to.name).find_map(|key| {
-            let former = QuotaObject::Gateway(key.clone());
-            let (counted_for, _, listeners) = self.admitted.get(&former)?;
-            let is_in_tenant = view.tenant_of(&key.namespace) == tenant;
-            let has_left = match view.gateway(key) {
-                None => is_in_tenant || *counted_for == tenant,
-                Some(_) => !is_in_tenant && *counted_for == tenant && !holds_hostname(key),
-            };
-            has_left.then(|| (former, listeners.clone()))
-        });
-        if let Some((former, listeners)) = former {
-            self.set(&former, None);
-            self.set(&host, Some((tenant, QuotaKind::Route, listeners)));
-        }
     }
 
     /// Fails if the tenant has no room for one more.
@@ -296,51 +293,48 @@ impl Quotas {
         kind: QuotaKind,
         listeners: Option<AdmittedListeners>,
     ) {
-        let new = listeners.map(|listeners| (view.tenant_of(object.namespace()), kind, listeners));
+        let new = listeners.map(|listeners| Room {
+            tenant: view.tenant_of(object.namespace()),
+            kind,
+            listeners,
+        });
         self.set(object, new);
     }
 
-    fn set(&mut self, object: &QuotaObject, new: Option<(TenantId, QuotaKind, AdmittedListeners)>) {
+    fn set(&mut self, object: &QuotaObject, new: Option<Room>) {
         if self.admitted.get(object) == new.as_ref() {
             return;
         }
         if let QuotaObject::Gateway(key) = object {
-            let is_host = matches!(new, Some((_, QuotaKind::Route, _)));
-            self.hosts.set(&key.name, key, is_host);
+            let is_host = new.as_ref().is_some_and(Room::is_one_route);
+            self.hosts.set(&host_id(&key.name), key, is_host);
         }
-        if let Some((tenant, kind, listeners)) = self.admitted.remove(object) {
-            self.count(&tenant, kind, &listeners, -1);
-            self.freed.insert(tenant);
+        if let Some(old) = self.admitted.remove(object) {
+            self.count(&old, -1);
+            self.freed.insert(old.tenant);
         }
         match new {
-            Some((tenant, kind, listeners)) => {
-                self.count(&tenant, kind, &listeners, 1);
-                self.admitted
-                    .insert(object.clone(), (tenant, kind, listeners));
+            Some(room) => {
+                self.count(&room, 1);
+                self.admitted.insert(object.clone(), room);
             }
             None => drop(self.kept.remove(object)),
         }
     }
 
-    fn count(
-        &mut self,
-        tenant: &TenantId,
-        kind: QuotaKind,
-        listeners: &AdmittedListeners,
-        sign: i32,
-    ) {
-        let used = self.used.entry(tenant.clone()).or_default();
-        if kind == QuotaKind::Route {
+    fn count(&mut self, room: &Room, sign: i32) {
+        let used = self.used.entry(room.tenant.clone()).or_default();
+        if room.is_one_route() {
             used.routes += sign;
         } else {
-            used.gateways += sign * i32::from(kind == QuotaKind::Gateway);
-            for certificates in listeners.values() {
+            used.gateways += sign * i32::from(room.kind == QuotaKind::Gateway);
+            for certificates in room.listeners.values() {
                 used.listeners += sign;
                 used.certificates += sign * certificates;
             }
         }
         if *used == Counts::default() {
-            self.used.remove(tenant);
+            self.used.remove(&room.tenant);
         }
     }
 

@@ -11,9 +11,12 @@ use api_snapshot::{
 };
 use operator_index::{Index, Parent};
 use operator_objects::Unread;
+use operator_objects::spec::Object;
+use operator_translate::status::gateway_object;
 use operator_translate::{ANY_HOST, AdmittedListeners, NameHolder, QuotaObject};
 
 use crate::kept::committed_gateway;
+use crate::specs::committed_version;
 use crate::versions::Versions;
 
 impl Versions {
@@ -85,8 +88,7 @@ impl Taken {
             .entry((gateway.clone(), ListenerOwner::Gateway))
             .or_default();
         if let Some(spec) = &spec
-            && (spec.uid == DERIVED_GATEWAY_UID
-                || index.gateway_with_host_rights(gateway).is_some())
+            && (spec.uid == DERIVED_GATEWAY_UID || is_successor(index, committed, gateway))
         {
             self.hosts.insert(gateway.clone(), spec.tenant.clone());
         }
@@ -131,6 +133,7 @@ impl Taken {
         let name = listener.hostname.as_deref().unwrap_or(ANY_HOST);
         let reservation = self.reservations.get(name);
         let is_member = spec.sharing.as_ref().is_some_and(|of| of.front().is_some());
+        // A listener without a hostname has a generated name, which nobody can reserve.
         let is_reserved = is_member && listener.hostname.is_some() && reservation.is_some();
         if !is_reserved && !self.hosts.contains_key(gateway) {
             return;
@@ -148,6 +151,17 @@ impl Taken {
         };
         self.holders.insert(name.to_owned(), holder);
     }
+}
+
+/// Whether a user's Gateway was admitted as a host of Ingresses. The committed spec decides, because the Gateway can be unreadable,
+/// pinned or changed by now.
+fn is_successor(index: &Index, committed: &RoutingSnapshot, key: &GatewayKey) -> bool {
+    index.host_rights().is_some_and(|rights| {
+        match committed_version(committed, &gateway_object(key)) {
+            Some(Object::Gateway(gateway)) => rights.apply_to(&gateway),
+            _ => index.gateway_with_host_rights(key).is_some(),
+        }
+    })
 }
 
 fn live_gateways(

@@ -461,7 +461,8 @@ mod tests {
         let snapshot = committed(&gateway);
         let (mut index, translation) = (Index::new(), Translation::new());
         let last_good = |index: &Index, unread: &Unread| {
-            let unreadable = Unreadable::new(&snapshot, index, unread, BTreeSet::new(), |_| false);
+            let unreadable =
+                Unreadable::new(&snapshot, index, unread, std::iter::empty(), |_| false);
             LastGood::of(&unreadable, &translation)
         };
         let none = Unread::default();

@@ -43,7 +43,7 @@ impl Versions {
         let prepared = self.prepare_all();
         let kept = self.objects_that_keep_room(committed, unread);
         self.translation.keep_room(kept);
-        let mut all = self.finish(prepared, Translation::update_without_entries);
+        let mut all = self.translate_prepared(prepared, Translation::update_without_entries);
         self.find_kept_entries(committed, unread);
         if !self
             .end_unsafe_versions(committed, &mut all, Occasion::Reconciliation)
@@ -249,9 +249,11 @@ impl Versions {
     /// Whether committed entries stay because of an unreadable object, and a change of `object` can end this. Then call
     /// [`Versions::review_all`]: translate never knew these entries, so it does not report their removal.
     pub fn keeps_because_of(&self, object: &ObjectKey) -> bool {
-        let is_of_ingresses = object.group == api::ingress::GROUP
-            || self.ingresses.named_objects().any(|named| named == object);
-        self.last_good.depends_on(object) || is_of_ingresses && self.ingresses.has_waiting()
+        let is_of_ingresses = || {
+            object.group == api::ingress::GROUP
+                || self.ingresses.named_objects().any(|named| named == object)
+        };
+        self.last_good.depends_on(object) || self.ingresses.has_waiting() && is_of_ingresses()
     }
 
     /// Gateways with committed rules of unreadable routes that refer to Services in `namespace`. After a change of its

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::ingress::DERIVED_GATEWAY_UID;
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey, TenantId};
 use api_snapshot::RoutingSnapshot;
+use operator_index::host_names::{gateway_name, host_id};
 use operator_index::{Index, Parent};
 use operator_objects::Unread;
 use operator_objects::spec::Route;
@@ -17,10 +18,9 @@ pub(crate) struct Unreadable<'a> {
     pub(crate) committed: &'a RoutingSnapshot,
     pub(crate) index: &'a Index,
     pub(crate) unread: &'a Unread,
-    /// The waiting Ingresses, and the Gateways that their hosts can have.
-    waiting: BTreeSet<ObjectKey>,
-    /// The tenants that wait for a Gateway with a name.
-    waiting_tenants: BTreeMap<String, BTreeSet<TenantId>>,
+    waiting_ingresses: BTreeSet<&'a ObjectKey>,
+    /// The tenants of these Ingresses, by the [`host_id`] of each host. `None` stands for all tenants, which share the host.
+    waiting_tenants: BTreeMap<String, BTreeSet<Option<TenantId>>>,
     /// Whether the index lacks an object on purpose: a new one that is held, or a revived one whose pin has ended.
     has_known_state: Box<dyn Fn(&ObjectKey) -> bool + 'a>,
 }
@@ -30,35 +30,38 @@ impl<'a> Unreadable<'a> {
         committed: &'a RoutingSnapshot,
         index: &'a Index,
         unread: &'a Unread,
-        waiting: BTreeSet<ObjectKey>,
+        waiting: impl Iterator<Item = (&'a ObjectKey, &'a str)>,
         has_known_state: impl Fn(&ObjectKey) -> bool + 'a,
     ) -> Self {
         let mut waiting_tenants = BTreeMap::<_, BTreeSet<_>>::new();
-        for key in &waiting {
-            if Kind::of(key) == Some(Kind::Gateway) {
-                let tenants = waiting_tenants.entry(key.name.to_string()).or_default();
-                tenants.insert(index.tenant_of(&key.namespace));
-            }
+        let mut waiting_ingresses = BTreeSet::new();
+        for (ingress, host) in waiting {
+            let tenant = (!index.is_shared_host(host)).then(|| index.tenant_of(&ingress.namespace));
+            let tenants = waiting_tenants.entry(host_id(&gateway_name(host)));
+            tenants.or_default().insert(tenant);
+            waiting_ingresses.insert(ingress);
         }
         Self {
             committed,
             index,
             unread,
-            waiting,
+            waiting_ingresses,
             waiting_tenants,
             has_known_state: Box::new(has_known_state),
         }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.unread.is_empty() && self.waiting.is_empty() && self.index.rejections().len() == 0
+        self.unread.is_empty()
+            && self.waiting_ingresses.is_empty()
+            && self.index.rejections().len() == 0
     }
 
     /// Whether an object that the index lacks may exist.
     pub(crate) fn may_exist(&self, object: &ObjectKey) -> bool {
         match object.source_ingress() {
             Some(ingress) => {
-                self.waiting.contains(&ingress)
+                self.waiting_ingresses.contains(&ingress)
                     || self.has_unread_ingresses(&ingress.namespace)
                         && self.index.ingress(&ingress).is_none()
             }
@@ -110,9 +113,11 @@ impl<'a> Unreadable<'a> {
 
     /// The host can have moved to another namespace of its tenant, and its namespace to another tenant.
     fn waits_for_host(&self, key: &GatewayKey, committed_tenant: &TenantId) -> bool {
-        self.waiting_tenants.get(&*key.name).is_some_and(|tenants| {
-            tenants.contains(committed_tenant)
-                || tenants.contains(&self.index.tenant_of(&key.namespace))
+        let waiting = self.waiting_tenants.get(&host_id(&key.name));
+        waiting.into_iter().flatten().any(|tenant| {
+            tenant.as_ref().is_none_or(|tenant| {
+                tenant == committed_tenant || *tenant == self.index.tenant_of(&key.namespace)
+            })
         })
     }
 

@@ -125,7 +125,7 @@ impl Versions {
     /// translated again only if the committed state has changed what they depend on.
     pub fn translate_all(&mut self) -> Translated {
         let all = self.prepare_all();
-        self.finish(all, Translation::update_without_entries)
+        self.translate_prepared(all, Translation::update_without_entries)
     }
 
     pub(crate) fn prepare_all(&mut self) -> Prepared {
@@ -168,7 +168,7 @@ impl Versions {
 
     pub(crate) fn translate_dirty(&mut self, dirty: Dirty) -> Translated {
         let prepared = self.prepare(dirty);
-        self.finish(prepared, Translation::update)
+        self.translate_prepared(prepared, Translation::update)
     }
 
     /// Completes the index for a translation.
@@ -193,7 +193,7 @@ impl Versions {
         Prepared { dirty, ingresses }
     }
 
-    pub(crate) fn finish(
+    pub(crate) fn translate_prepared(
         &mut self,
         Prepared { dirty, ingresses }: Prepared,
         translate: fn(&mut Translation, &Index, Dirty) -> Changes,

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use api::Kind;
+use operator_index::host_names::gateway_name;
 use serde_json::json;
 
 use super::output::{Output, target_refs};
 use crate::Options;
 use crate::config::Config;
 use crate::host::{Host, SecretKey};
-use crate::names::gateway_name;
 
 /// Returns the name of the Gateway.
 pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output<'_>) -> String {

@@ -29,7 +29,7 @@ impl Served {
     /// The Gateway that serves a host for the Ingresses of a namespace.
     pub fn gateway_of(&self, index: &Index, namespace: &str, host: &str) -> Option<&GatewayKey> {
         self.derived
-            .get(&self.settings.site(index, namespace, host))?
+            .get(&Site::of(index, namespace, host))?
             .gateway
             .as_ref()
     }
@@ -65,8 +65,8 @@ impl Served {
                     }
                     Input::Host(host) => {
                         let authorizers = self.settings.authorizers.iter();
-                        let of_platform = authorizers
-                            .map(|service| self.settings.site(index, &service.namespace, host));
+                        let of_platform =
+                            authorizers.map(|service| Site::of(index, &service.namespace, host));
                         let own = [site.tenant.clone(), None].map(|tenant| Site {
                             host: host.clone(),
                             tenant,

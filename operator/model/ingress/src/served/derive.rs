@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use api::ingress::DERIVED_GATEWAY_UID;
 use api::{GatewayKey, Kind, Name, ObjectKey, Timestamp};
+use operator_index::host_names::{gateway_name, spare_gateway_name};
 use operator_index::{Index, Multimap};
 use operator_objects::Document;
 use operator_objects::spec::{Object, ObjectRef};
@@ -19,7 +20,7 @@ use crate::config::Config;
 use crate::finding::{Finding, Findings, Verdict, without_outdated};
 use crate::host::{self, Host, Location, with_or_without_www};
 use crate::ingress::Ingress;
-use crate::names::{Naming, gateway_name, spare_gateway_name};
+use crate::names::Naming;
 use crate::objects::{self, Generated, Output, PortUse};
 use crate::settings::{Annotated, Surroundings};
 use crate::values::Parsed;
@@ -160,7 +161,7 @@ impl Context<'_> {
             .map(|service| service.namespace.as_str());
         let mut sites = of_platform
             .chain([namespace])
-            .map(|namespace| self.settings.site(self.index, namespace, host));
+            .map(|namespace| Site::of(self.index, namespace, host));
         sites.find(|site| self.ingresses_by_site.of(site).next().is_some())
     }
 
@@ -232,8 +233,7 @@ impl Context<'_> {
         let namesakes = self
             .successors
             .of(&Name::from(gateway_name(&site.host).as_str()));
-        let own = namesakes
-            .filter(|key| self.settings.site(self.index, &key.namespace, &site.host) == *site);
+        let own = namesakes.filter(|key| Site::of(self.index, &key.namespace, &site.host) == *site);
         own.min_by_key(|key| {
             self.index
                 .gateway(key)

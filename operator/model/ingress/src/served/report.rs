@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::Index;
+use operator_index::host_names::{gateway_name, spare_gateway_name};
 
 use super::Served;
-use super::settings::Role;
+use super::settings::{Role, Site};
 use crate::finding::{Finding, Findings, Verdict};
-use crate::names::{gateway_name, spare_gateway_name};
 
 /// The result for one Ingress.
 #[derive(Debug, Default)]
@@ -90,22 +90,6 @@ impl Served {
             .any(|ingress| self.settings.role(index, ingress).is_some())
     }
 
-    /// Whether an Ingress in `namespace` with this host would use the Gateway. The Gateway can be in another namespace.
-    pub fn is_gateway_of(
-        &self,
-        index: &Index,
-        gateway: &ObjectKey,
-        namespace: &str,
-        host: &str,
-    ) -> bool {
-        let site = |namespace| self.settings.site(index, namespace, host);
-        Kind::of(gateway) == Some(Kind::Gateway)
-            && [gateway_name(host), spare_gateway_name(host)]
-                .iter()
-                .any(|name| gateway.name == name.as_str())
-            && site(gateway.namespace.as_str()) == site(namespace)
-    }
-
     /// The Ingresses whose status depends on that of an object.
     pub fn ingresses_of(&self, object: &ObjectKey) -> Vec<ObjectKey> {
         match object
@@ -126,4 +110,14 @@ impl Served {
 fn findings_of<'a>(all: &'a Findings, ingress: &ObjectKey) -> impl Iterator<Item = &'a Finding> {
     all.range(Finding::new(ingress, "", Verdict::Equal, "")..)
         .take_while(move |one| one.object == *ingress)
+}
+
+/// Whether an Ingress in `namespace` with this host would use the Gateway. The Gateway can be in another namespace.
+pub fn is_gateway_of(index: &Index, gateway: &ObjectKey, namespace: &str, host: &str) -> bool {
+    let site = |namespace| Site::of(index, namespace, host);
+    Kind::of(gateway) == Some(Kind::Gateway)
+        && [gateway_name(host), spare_gateway_name(host)]
+            .iter()
+            .any(|name| gateway.name == name.as_str())
+        && site(gateway.namespace.as_str()) == site(namespace)
 }

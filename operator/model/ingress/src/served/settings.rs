@@ -57,6 +57,15 @@ pub(super) struct Site {
     pub(super) tenant: Option<TenantId>,
 }
 
+impl Site {
+    pub(super) fn of(index: &Index, namespace: &str, host: &str) -> Self {
+        Self {
+            host: host.to_owned(),
+            tenant: (!index.is_shared_host(host)).then(|| index.tenant_of(namespace)),
+        }
+    }
+}
+
 impl Settings {
     /// The settings for the manifests of a developer.
     pub fn local() -> Self {
@@ -90,6 +99,7 @@ impl Settings {
         HostRights {
             class: self.gateway_class.clone(),
             can_catch_all: self.shared_hosts || self.is_local,
+            shares_hosts: self.shared_hosts,
         }
     }
 
@@ -109,13 +119,5 @@ impl Settings {
             self.adopted_classes.contains(name)
         })
         .then_some(Role::Adopted)
-    }
-
-    pub(super) fn site(&self, index: &Index, namespace: &str, host: &str) -> Site {
-        let is_shared = self.shared_hosts && index.hostname_owner(host).is_none();
-        Site {
-            host: host.to_owned(),
-            tenant: (!is_shared).then(|| index.tenant_of(namespace)),
-        }
     }
 }

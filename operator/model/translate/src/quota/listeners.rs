@@ -40,7 +40,7 @@ impl<'v> ListenerQuota<'v> {
         }
         let before = quotas.admitted.get(object);
         let mut admitted = AdmittedListeners::new();
-        for (key, before) in before.into_iter().flat_map(|(.., listeners)| listeners) {
+        for (key, before) in before.into_iter().flat_map(|room| &room.listeners) {
             let kept = requested.get(key).map(|now| *now.min(before));
             used.listeners -= i32::from(kept.is_none());
             used.certificates -= before - kept.unwrap_or(0);

@@ -553,6 +553,132 @@ fn a_stranger_that_gets_a_hostname_gets_no_room_with_it() {
     cluster.expect_also_after_restart("");
 }
 
+/// The Gateway of the host is in the namespace `x`. The namespace `a` is next, and its tenant has no room.
+fn with_a_shared_host() -> Cluster {
+    let mut cluster = Cluster::new(true);
+    for manifest in [tenant("quota: {routes: 0}"), member("a")] {
+        cluster.apply(&manifest);
+    }
+    for key in ["x/first", "a/second", "z/third"] {
+        cluster.apply(&ingress(key, "shop.test"));
+    }
+    cluster
+}
+
+#[test]
+fn a_full_quota_of_one_tenant_does_not_end_a_shared_host() {
+    let mut cluster = with_a_shared_host();
+    cluster.delete(&ingress("x/first", ""));
+    cluster.expect_also_after_restart("a/second z/third");
+}
+
+#[test]
+fn a_shared_host_that_waits_outlasts_its_oldest_ingress() {
+    let mut cluster = with_a_shared_host();
+    cluster.delete(&config_map(""));
+    cluster.restart();
+    cluster.delete(&ingress("x/first", ""));
+    assert!(cluster.served().contains("z/third"));
+    cluster.apply(&config_map(""));
+    cluster.expect_also_after_restart("a/second z/third");
+}
+
+fn ordinary_gateway(name: &str) -> String {
+    format!(
+        "{{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {{name: {name}, namespace: a}},
+          spec: {{gatewayClassName: shardway-shared, listeners: [{{name: http, port: 80, protocol: HTTP}}]}}}}"
+    )
+}
+
+#[test]
+fn a_host_keeps_its_room_and_its_name_while_another_gateway_has_its_usual_name() {
+    for host in ["shop.test", &format!("{}.test", "a".repeat(56))] {
+        let mut cluster = Cluster::new(false);
+        for manifest in [
+            member("a"),
+            tenant("quota: {routes: 1}"),
+            ingress("a/served", host),
+            ingress("stranger/waits", host),
+            tenant("quota: {routes: 0}"),
+        ] {
+            cluster.apply(&manifest);
+        }
+        cluster.apply(&ordinary_gateway(host));
+        cluster.expect_also_after_restart("a/served");
+        cluster.delete(&ordinary_gateway(host));
+        cluster.expect_also_after_restart("a/served");
+    }
+}
+
+#[test]
+fn a_label_gives_a_gateway_no_room_as_a_host() {
+    for operator in ["leads", "starts", "is promoted"] {
+        let mut cluster = Cluster::new(false);
+        for manifest in [
+            member("a"),
+            tenant("quota: {routes: 0}"),
+            ingress("a/above-quota", "shop.test"),
+            ordinary_gateway("shop.test"),
+        ] {
+            cluster.apply(&manifest);
+        }
+        let labelled = successor("a", "shop.test");
+        cluster.store(&labelled);
+        match operator {
+            "leads" => cluster.apply(&labelled),
+            "starts" => cluster.restart(),
+            _ => cluster.promote_follower(),
+        }
+        assert_eq!(cluster.served(), "", "the operator {operator}");
+    }
+}
+
+#[test]
+fn the_name_of_a_gateway_does_not_get_it_the_room_of_an_owned_host() {
+    let mut cluster = Cluster::new(true);
+    let owner = |routes| {
+        tenant(&format!(
+            "hostnames: [shop.test], quota: {{routes: {routes}}}"
+        ))
+    };
+    for manifest in [
+        member("a"),
+        owner(1),
+        ingress("a/served", "shop.test"),
+        owner(0),
+    ] {
+        cluster.apply(&manifest);
+    }
+    cluster.delete(&config_map(""));
+    cluster.restart();
+    let namesake = successor("stranger", "shop.test");
+    cluster.apply(&namesake.replace("hostname: shop.test", "hostname: free.test"));
+    cluster.apply(&config_map(""));
+    cluster.expect_also_after_restart("a/served");
+}
+
+#[test]
+fn a_successor_that_is_rejected_at_a_restart_keeps_its_room_and_its_name() {
+    let mut cluster = Cluster::new(false);
+    let valid = successor("a", "shop.test");
+    for manifest in [
+        &member("a"),
+        &tenant("quota: {routes: 1}"),
+        &ingress("a/served", "shop.test"),
+        &ingress("a/above-quota", "blog.test"),
+        &ingress("stranger/waits", "shop.test"),
+        &valid,
+    ] {
+        cluster.apply(manifest);
+    }
+    cluster.store(&valid.replace("port: 80", "port: [80]"));
+    cluster.restart();
+    assert_eq!(cluster.world.planner.index().rejections().len(), 1);
+    assert_eq!(cluster.served(), "a/served");
+    cluster.apply(&valid);
+    cluster.expect_also_after_restart("a/served");
+}
+
 #[test]
 fn a_rejected_tenant_admits_no_more_after_a_restart() {
     let mut cluster = with_an_older_host_that_waits();

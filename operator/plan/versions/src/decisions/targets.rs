@@ -23,8 +23,7 @@ impl Versions {
         let is_attached = |key: &ObjectKey, version: &Version| {
             let has_host = |host| {
                 targets.iter().any(|target| {
-                    self.ingresses
-                        .is_gateway_of(&self.index, target, &key.namespace, host)
+                    operator_ingress::is_gateway_of(&self.index, target, &key.namespace, host)
                 })
             };
             let parents = version.references("parentRefs", &key.namespace);
