@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use api::GatewayKey;
 use tokio::net::UdpSocket;
+use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::LocalSet;
 
 use crate::acceptor::Acceptor;
 use crate::connection;
@@ -63,20 +63,22 @@ pub(crate) fn start(
     index: usize,
     create: impl FnOnce() -> Rc<Worker> + Send + 'static,
     commands: mpsc::Receiver<Command>,
-) -> io::Result<std::thread::JoinHandle<()>> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()?;
-    std::thread::Builder::new()
-        .name(format!("traffic-{index}"))
-        .spawn(move || {
-            let local = LocalSet::new();
-            // As a task, because the set polls its main future each time that any task wakes.
-            let running = local.spawn_local(run(create(), commands));
-            if let Err(error) = runtime.block_on(local.run_until(running)) {
-                std::panic::resume_unwind(error.into_panic());
+) -> io::Result<()> {
+    // A local runtime cannot leave the thread that builds it, so that thread reports the result.
+    let (report, started) = std::sync::mpsc::sync_channel(1);
+    let thread = std::thread::Builder::new().name(format!("traffic-{index}"));
+    thread.spawn(move || {
+        // A `LocalSet` would be a second scheduler, which each wake-up passes.
+        let mut builder = Builder::new_current_thread();
+        match builder.enable_all().build_local(LocalOptions::default()) {
+            Ok(runtime) => {
+                let _ = report.send(Ok(()));
+                runtime.block_on(run(create(), commands));
             }
-        })
+            Err(error) => drop(report.send(Err(error))),
+        }
+    })?;
+    started.recv().map_err(io::Error::other)?
 }
 
 async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::task::{Poll, Waker};
 
 use api::TenantId;
-use tokio::task::{JoinHandle, LocalSet, spawn_local, yield_now};
+use tokio::task::{JoinHandle, spawn_local, yield_now};
 
 use super::*;
 
@@ -40,32 +40,28 @@ async fn rounds(scheduler: &Scheduler, count: i64) {
     }
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "local")]
 async fn weights_decide_and_not_the_number_or_the_cost_of_tasks() {
-    LocalSet::new()
-        .run_until(async {
-            let scheduler = Rc::<Scheduler>::default();
-            scheduler.start(Duration::from_millis(50));
-            let [one, two, four, quiet] = [1, 2, 4, 1].map(|weight| tenant(&scheduler, weight));
-            let many: Vec<_> = (0..500).map(|_| flood(&one, 10)).collect();
-            let _others = [flood(&two, 1000), flood(&four, 30), flood(&four, 30)];
-            rounds(&scheduler, 1000).await;
-            let [one, two, four] = [&one, &two, &four].map(|queue| queue.publish().as_secs_f64());
-            assert!(
-                (two / one - 2.0).abs() < 0.1 && (four / one - 4.0).abs() < 0.2,
-                "{one} {two} {four}"
-            );
-            assert!(
-                quiet.enter(Waker::noop()).is_none(),
-                "a tenant below its share does not wait"
-            );
-            // Some of them wait, and one may have the turn.
-            for task in many {
-                task.abort();
-                rounds(&scheduler, 1).await;
-            }
-        })
-        .await;
+    let scheduler = Rc::<Scheduler>::default();
+    scheduler.start(Duration::from_millis(50));
+    let [one, two, four, quiet] = [1, 2, 4, 1].map(|weight| tenant(&scheduler, weight));
+    let many: Vec<_> = (0..500).map(|_| flood(&one, 10)).collect();
+    let _others = [flood(&two, 1000), flood(&four, 30), flood(&four, 30)];
+    rounds(&scheduler, 1000).await;
+    let [one, two, four] = [&one, &two, &four].map(|queue| queue.publish().as_secs_f64());
+    assert!(
+        (two / one - 2.0).abs() < 0.1 && (four / one - 4.0).abs() < 0.2,
+        "{one} {two} {four}"
+    );
+    assert!(
+        quiet.enter(Waker::noop()).is_none(),
+        "a tenant below its share does not wait"
+    );
+    // Some of them wait, and one may have the turn.
+    for task in many {
+        task.abort();
+        rounds(&scheduler, 1).await;
+    }
 }
 
 #[test]
