@@ -1,8 +1,8 @@
 //! `train`: the load from which a release records its profile for profile-guided optimisation.
 //!
-//! It resembles a small site, and then many smaller tenants. It differs from the comparisons with other proxies in its routes, headers,
-//! sizes, clients and backend. So their figures are not those of a program that was optimised for them. Code that this load does not reach
-//! is optimised as without a profile.
+//! It resembles a small site, then many smaller tenants, and then quiet ones. It differs from the comparisons with other proxies in its
+//! routes, headers, sizes, clients and backend. So their figures are not those of a program that was optimised for them. Code that this
+//! load does not reach is optimised as without a profile.
 
 mod backend;
 mod client;
@@ -19,6 +19,7 @@ use tokio::task::JoinSet;
 use self::client::{Client, Port};
 use self::mix::nth_request;
 use crate::calls::{self, Call};
+use crate::proc;
 use crate::system::Settings;
 
 /// The programs of the training.
@@ -36,6 +37,7 @@ type Clients = JoinSet<anyhow::Result<()>>;
 
 /// Sends a fixed number of requests, so that the profile does not depend on the machine's speed. A failed request is an error.
 pub(crate) fn train(options: Options) -> anyhow::Result<()> {
+    proc::allow_many_files()?;
     let runtime = tokio::runtime::Runtime::new()?;
     let bind = || runtime.block_on(TcpListener::bind("127.0.0.1:0"));
     let (web, grpc) = (bind()?, bind()?);
@@ -53,6 +55,7 @@ pub(crate) fn train(options: Options) -> anyhow::Result<()> {
     runtime.block_on(send_all(Arc::clone(&site)))?;
     runtime.block_on(send_over_quic(&site))?;
     runtime.block_on(send_to_small_tenants(clients.small_tenants))?;
+    runtime.block_on(send_to_quiet_tenants(&clients.quiet_tenants))?;
     system.stop_all()
 }
 
@@ -61,6 +64,23 @@ async fn send_to_small_tenants(all: Vec<Client>) -> anyhow::Result<()> {
     let send = |client| kept_alive(Arc::new(client), Port::Plain, 600);
     let clients = Clients::from_iter(all.into_iter().map(send));
     clients.join_all().await.into_iter().collect()
+}
+
+/// One request at a time, so that each wakes the worker, as in a pool that is far from its limit.
+async fn send_to_quiet_tenants(all: &[Client]) -> anyhow::Result<()> {
+    const REQUESTS: usize = 80_000;
+    const NEW_CONNECTION_EVERY: usize = 23;
+    let mut connections = Vec::new();
+    for client in all {
+        connections.push(client.http1(Port::Plain).await?);
+    }
+    for (number, at) in (0..REQUESTS).zip((0..all.len()).cycle()) {
+        if number % NEW_CONNECTION_EVERY == 0 {
+            connections[at] = all[at].http1(Port::Plain).await?;
+        }
+        connections[at].fetch(nth_request(number), false).await?;
+    }
+    Ok(())
 }
 
 async fn send_all(client: Arc<Client>) -> anyhow::Result<()> {

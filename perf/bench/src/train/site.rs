@@ -20,8 +20,11 @@ const HTTPS: u16 = 8443;
 /// The port of the small tenants. Each has its own Gateway.
 const SMALL_HTTP: u16 = 8081;
 const SMALL_TENANTS: usize = 60;
+/// The port of the quiet tenants. They have no budget, and take turns, so that each has a pause between its requests.
+const QUIET_HTTP: u16 = 8082;
+const QUIET_TENANTS: usize = 400;
 /// Routes without requests. The shard compiles them, so that this code does not count as unused.
-const QUIET_ROUTES: usize = 2000;
+const UNUSED_ROUTES: usize = 2000;
 
 const RULES: &str = "[\
     {matches: [{path: {value: /api}}], backendRefs: [{name: b, port: 80}]}, \
@@ -35,13 +38,14 @@ const RULES: &str = "[\
     {matches: [{path: {type: Exact, value: /old}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: new.test}}]}, \
     {backendRefs: [{name: b, port: 80}]}]";
 
-/// The client of the site, and one for each small tenant.
+/// The client of the site, and one for each other tenant.
 pub(super) struct SiteClients {
     pub(super) site: Client,
     pub(super) small_tenants: Vec<Client>,
+    pub(super) quiet_tenants: Vec<Client>,
 }
 
-/// Serves the site and the small tenants with the backends for HTTP and for gRPC.
+/// Serves the site and the other tenants with the backends for HTTP and for gRPC.
 pub(super) fn start(
     [web, grpc]: [SocketAddr; 2],
     settings: Settings,
@@ -64,14 +68,19 @@ pub(super) fn start(
         manifests += &service(NAMESPACE, name, &endpoint.to_string());
     }
     let busy = HOSTS.map(|host| host.trim_end_matches(".test").to_owned());
-    let quiet = (0..QUIET_ROUTES).map(|number| format!("quiet{number}"));
-    for name in busy.into_iter().chain(quiet) {
+    let unused = (0..UNUSED_ROUTES).map(|number| format!("unused{number}"));
+    for name in busy.into_iter().chain(unused) {
         manifests += &route(NAMESPACE, "web", &name, RULES);
     }
-    manifests.extend((0..SMALL_TENANTS).map(|number| small_tenant(number, web)));
+    for name in (0..SMALL_TENANTS).map(|number| format!("small{number}")) {
+        manifests += &(tenant(&name, LARGE_BUDGET) + &own_gateway(&name, SMALL_HTTP, web));
+    }
+    for name in (0..QUIET_TENANTS).map(|number| format!("quiet{number}")) {
+        manifests += &own_gateway(&name, QUIET_HTTP, web);
+    }
     let expected = Expected {
-        gateways: 1 + SMALL_TENANTS,
-        routes: HOSTS.len() + QUIET_ROUTES + SMALL_TENANTS,
+        gateways: 1 + SMALL_TENANTS + QUIET_TENANTS,
+        routes: HOSTS.len() + UNUSED_ROUTES + SMALL_TENANTS + QUIET_TENANTS,
     };
     let system = System::with_one_shard_and(manifests, expected, None, settings)?;
     let addresses = Vec::from_iter(system.bindings()?.into_iter().map(|binding| binding.public));
@@ -81,21 +90,24 @@ pub(super) fn start(
     };
     let https = *address(HTTPS)?;
     let client = |http: &SocketAddr| Client::new(*http, https, &certificate);
-    let small = addresses.iter().filter(|of| of.port() == SMALL_HTTP);
+    let clients_of = |port: u16| {
+        let own = addresses.iter().filter(|of| of.port() == port);
+        own.map(client).collect::<anyhow::Result<_>>()
+    };
     let clients = SiteClients {
         site: client(address(HTTP)?)?,
-        small_tenants: small.map(client).collect::<anyhow::Result<_>>()?,
+        small_tenants: clients_of(SMALL_HTTP)?,
+        quiet_tenants: clients_of(QUIET_HTTP)?,
     };
     Ok((system, clients))
 }
 
-fn small_tenant(number: usize, endpoint: SocketAddr) -> String {
-    let (name, endpoint) = (format!("small{number}"), endpoint.to_string());
-    let listeners = format!("[{{name: http, port: {SMALL_HTTP}, protocol: HTTP}}]");
+fn own_gateway(namespace: &str, port: u16, endpoint: SocketAddr) -> String {
+    let endpoint = endpoint.to_string();
+    let listeners = format!("[{{name: http, port: {port}, protocol: HTTP}}]");
     let gateway = gateway_spec(&listeners, None);
-    tenant(&name, LARGE_BUDGET)
-        + &object(GATEWAY_API_VERSION, "Gateway", &name, "web", &gateway)
-        + &catch_all(&name, "web", "all", RULES)
-        + &service(&name, "b", &endpoint)
-        + &service(&name, "c", &endpoint)
+    object(GATEWAY_API_VERSION, "Gateway", namespace, "web", &gateway)
+        + &catch_all(namespace, "web", "all", RULES)
+        + &service(namespace, "b", &endpoint)
+        + &service(namespace, "c", &endpoint)
 }
