@@ -20,7 +20,7 @@ pub(crate) fn turn_huge_pages_off() {
 
 /// Returns the free memory of all threads to the system, apart from the caches of other threads. Cost: O(free pages).
 pub(crate) fn release() {
-    // They fail only if `_RJEM_MALLOC_CONF` has turned the caches off, and then there is nothing to flush.
+    // The flush fails if `_RJEM_MALLOC_CONF` has turned the caches off, and then there is nothing to flush.
     let _ = run(FLUSH_THREAD_CACHE);
     let _ = run(PURGE_ALL_ARENAS);
 }

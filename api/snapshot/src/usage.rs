@@ -1,13 +1,14 @@
 //! What a shard reports about its load, once a second. Reports are never committed.
 
+mod repeated;
+
 use std::collections::BTreeMap;
-use std::ops::Deref;
-use std::sync::{Arc, OnceLock};
 
 use api::{BackendKey, GatewayKey, TenantId};
-use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
+use minicbor::{Decode, Encode};
 use serde::Serialize;
 
+pub use self::repeated::Repeated;
 use crate::slo::RequestBatch;
 
 /// Maximum length of [`ShardUsage::gateways`].
@@ -43,7 +44,7 @@ pub struct ShardUsage {
     pub zone: Option<String>,
     /// Tenants with traffic, the busiest first.
     #[n(6)]
-    pub tenants: Vec<TenantUsage>,
+    pub tenants: Repeated<Vec<TenantUsage>>,
     /// The busiest Gateways, with their requests and tunnels per second.
     #[n(7)]
     pub gateways: Vec<(GatewayKey, u32)>,
@@ -56,7 +57,7 @@ pub struct ShardUsage {
     /// The requests for the error budgets.
     #[n(10)]
     #[serde(skip)]
-    pub requests: Option<RepeatedBatch>,
+    pub requests: Option<Repeated<RequestBatch>>,
     /// The shard has processed all messages up to this revision; `None` before the first heartbeat of its stream.
     #[n(11)]
     pub revision: Option<api::Revision>,
@@ -80,7 +81,7 @@ pub struct ShardUsage {
     /// The meters that have advanced recently, and some others in turns.
     #[cbor(n(16), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
-    pub meters: Vec<(TenantId, crate::metering::MeterReading)>,
+    pub meters: Repeated<Vec<(TenantId, crate::metering::MeterReading)>>,
     /// For each namespace, the last call to an issuer that has failed within [`ISSUER_FAILURE_SECS`].
     #[cbor(n(17), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
@@ -89,51 +90,6 @@ pub struct ShardUsage {
     #[cbor(n(18), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
     pub draining_quic: Vec<GatewayKey>,
-}
-
-/// A batch that several reports contain. Its clones share it, and it is encoded only once.
-#[derive(Debug, Clone)]
-pub struct RepeatedBatch(Arc<(RequestBatch, OnceLock<Vec<u8>>)>);
-
-impl From<RequestBatch> for RepeatedBatch {
-    fn from(batch: RequestBatch) -> Self {
-        Self(Arc::new((batch, OnceLock::new())))
-    }
-}
-
-impl Deref for RepeatedBatch {
-    type Target = RequestBatch;
-
-    fn deref(&self) -> &RequestBatch {
-        &self.0.0
-    }
-}
-
-impl PartialEq for RepeatedBatch {
-    fn eq(&self, other: &Self) -> bool {
-        **self == **other
-    }
-}
-
-impl Eq for RepeatedBatch {}
-
-impl<C> Encode<C> for RepeatedBatch {
-    fn encode<W: encode::Write>(
-        &self,
-        encoder: &mut Encoder<W>,
-        _: &mut C,
-    ) -> Result<(), encode::Error<W::Error>> {
-        let (batch, bytes) = &*self.0;
-        let bytes = bytes.get_or_init(|| crate::encode(batch));
-        let written = encoder.writer_mut().write_all(bytes);
-        written.map_err(encode::Error::write)
-    }
-}
-
-impl<'b, C> Decode<'b, C> for RepeatedBatch {
-    fn decode(decoder: &mut Decoder<'b>, context: &mut C) -> Result<Self, decode::Error> {
-        RequestBatch::decode(decoder, context).map(Self::from)
-    }
 }
 
 /// Time for which a shard reports an [`IssuerFailure`].

@@ -4,6 +4,7 @@
 //! - A tenant's counts have a limit, so neither its routes nor the statuses of its backends displace those of others.
 //! - Successes cannot displace errors, because each has its own slots.
 
+mod buckets;
 mod target;
 
 use std::any::Any;
@@ -12,14 +13,15 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use api::BackendKey;
-use api_snapshot::responses::{Latencies, Outcome, ResponseCount, Sample, SlotLimits, Slots};
+use api_snapshot::responses::{Outcome, ResponseCount, Sample, SlotLimits, Slots};
 use foldhash::{HashMap, HashMapExt};
 use shard_proxy_table::{RouteCounters, Rule};
 
+use self::buckets::Buckets;
 pub(crate) use self::target::RequestTarget;
 use crate::cause::Cause;
 
-/// For the counts of one worker, of about 500 bytes each.
+/// For the counts of one worker, of at most 500 bytes each.
 const SLOTS: SlotLimits = SlotLimits {
     reserved: 4,
     per_owner_max: 1024,
@@ -71,7 +73,7 @@ pub(crate) struct Count {
     /// How many more samples it takes.
     wanted_samples: usize,
     samples: Vec<Sample>,
-    buckets: [u32; Latencies::BUCKETS],
+    buckets: Buckets,
 }
 
 impl Default for ResponseCounters {
@@ -125,7 +127,7 @@ impl ResponseCounters {
                     outcome,
                     wanted_samples: if is_error { SAMPLES_MAX } else { 0 },
                     samples: Vec::new(),
-                    buckets: [0; Latencies::BUCKETS],
+                    buckets: Buckets::EMPTY,
                 }));
                 count.add(request, finished);
             }
@@ -174,8 +176,7 @@ impl FinishedRequest {
 impl Count {
     #[inline]
     fn add(&mut self, request: &impl RequestDetails, finished: FinishedRequest) {
-        let bucket = &mut self.buckets[Latencies::bucket(finished.latency)];
-        *bucket = bucket.wrapping_add(1);
+        self.buckets.add(finished.latency);
         if self.wanted_samples > 0 {
             self.add_sample(request);
         }
@@ -193,7 +194,7 @@ impl Count {
 
     /// Adds it to the counts of its route, which can have the same outcome from another rule or worker.
     pub(crate) fn add_to(&self, counts: &mut Vec<ResponseCount>) {
-        let latencies = Latencies::of_buckets(&self.buckets);
+        let latencies = self.buckets.latencies();
         match counts.iter_mut().find(|of| of.outcome == self.outcome) {
             Some(known) => {
                 known.latencies.add(&latencies);

@@ -1,12 +1,15 @@
 //! A bound for the counts and samples of all tenants, of which no tenant can take all. [pure]
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
+use std::hash::Hash;
+
+use foldhash::fast::FixedState;
 
 /// Divides a number of slots among owners. Some are reserved for each owner, so that a few busy ones cannot take all.
 #[derive(Debug)]
 pub struct Slots<Owner> {
     limits: SlotLimits,
-    taken: BTreeMap<Owner, usize>,
+    taken: HashMap<Owner, usize, FixedState>,
     total: usize,
 }
 
@@ -21,12 +24,12 @@ pub struct SlotLimits {
     pub total_max: usize,
 }
 
-impl<Owner: Ord + Clone> Slots<Owner> {
+impl<Owner: Hash + Eq + Clone> Slots<Owner> {
     /// All are free.
     pub const fn new(limits: SlotLimits) -> Self {
         Self {
             limits,
-            taken: BTreeMap::new(),
+            taken: HashMap::with_hasher(FixedState::with_seed(0)),
             total: 0,
         }
     }

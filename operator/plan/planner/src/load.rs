@@ -92,7 +92,7 @@ impl Planner {
             });
         tenancy.limited.retain(|_, (_, at)| now < *at + LIMITED_FOR);
         tenancy.budget_use.clear();
-        for usage in reports.values().flat_map(|report| &report.tenants) {
+        for usage in reports.values().flat_map(|report| &*report.tenants) {
             for (field, demand) in &usage.demands {
                 let total = tenancy
                     .budget_use

@@ -13,7 +13,7 @@ impl Planner {
     /// Reads the meters in the reports.
     pub fn read_meters(&mut self, now: Timestamp, reports: &ShardReports) {
         for (shard, report) in reports {
-            for (tenant, reading) in &report.meters {
+            for (tenant, reading) in &*report.meters {
                 self.tenancy.usage.add(now, *shard, tenant, *reading);
             }
         }

@@ -121,7 +121,7 @@ fn current_loads(
     for (shard, report) in reports {
         let is_saturated = report.part_of_capacity(report.cpu_millis) > saturation;
         let mut cpu: BTreeMap<&TenantId, (u32, u32)> = BTreeMap::new();
-        for usage in &report.tenants {
+        for usage in &*report.tenants {
             let host = assignments
                 .gateway_tenant_of_guest
                 .get(&(*shard, usage.tenant.clone()));

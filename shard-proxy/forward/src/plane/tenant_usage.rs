@@ -19,6 +19,8 @@ pub(super) struct TenantCounters {
     all: Vec<Known>,
     /// [`Shares::added_tenants`] when `all` was complete.
     added: u64,
+    /// At the last report. The next one probably has as many.
+    active_tenants: usize,
     pub(super) meters: Meters,
 }
 
@@ -56,6 +58,7 @@ impl TenantCounters {
     /// Adds the tenants and the meters to a report, which must have the CPU of the shard. An idle tenant costs a few loads and no lock.
     pub(super) fn report(&mut self, shares: &Shares, period: Period, usage: &mut ShardUsage) {
         self.add_new(shares);
+        let mut tenants = Vec::with_capacity(self.active_tenants);
         self.all.retain_mut(|known| {
             let tenant = &known.tenant;
             let has_left = Arc::strong_count(tenant) == 1 && shares.forget_if_unused(tenant);
@@ -68,14 +71,15 @@ impl TenantCounters {
                 if !tenant.is_placeholder() {
                     self.meters.add(&tenant.id, new.used, period.end, period.id);
                 }
-                add_to_report(tenant, new, period, usage);
+                tenants.extend(usage_of(tenant, new, period, usage));
             }
             !has_left
         });
-        let tenants = &mut usage.tenants;
-        tenants.sort_by_key(|tenant| Reverse((tenant.cpu_millis, tenant.demand_permille)));
+        self.active_tenants = tenants.len();
+        tenants.sort_by_cached_key(|tenant| Reverse((tenant.cpu_millis, tenant.demand_permille)));
         tenants.truncate(LIST_MAX);
-        usage.meters = self.meters.report(period.end);
+        usage.tenants = tenants.into();
+        usage.meters = self.meters.report(period.end).into();
     }
 
     fn add_new(&mut self, shares: &Shares) {
@@ -94,12 +98,18 @@ impl TenantCounters {
     }
 }
 
-fn add_to_report(tenant: &Tenant, new: Counters, period: Period, usage: &mut ShardUsage) {
+/// `None` for an idle tenant. Also adds the CPU of its refused requests to `usage`.
+fn usage_of(
+    tenant: &Tenant,
+    new: Counters,
+    period: Period,
+    usage: &mut ShardUsage,
+) -> Option<TenantUsage> {
     let has_refused = |limit: Limit| new.limited[limit as usize] > 0;
     let account = &tenant.account;
     let demands = account.take_demands(period.length, tenant.open(), has_refused);
     if new.used.cpu_micros + new.used.requests + new.refused == 0 && tenant.open() == 0 {
-        return;
+        return None;
     }
     let divided = demands
         .iter()
@@ -111,7 +121,7 @@ fn add_to_report(tenant: &Tenant, new: Counters, period: Period, usage: &mut Sha
     let refused_part =
         new.limited[Limit::FairShare as usize] as f64 / new.used.requests.max(1) as f64;
     usage.refused_cpu_millis += (f64::from(cpu_millis) * refused_part.min(1.0)) as u32;
-    usage.tenants.push(TenantUsage {
+    Some(TenantUsage {
         tenant: tenant.id.clone(),
         cpu_millis,
         requests_per_sec: period.per_sec(new.used.requests),
@@ -123,7 +133,7 @@ fn add_to_report(tenant: &Tenant, new: Counters, period: Period, usage: &mut Sha
             .map(|(limit, demand)| (limit.label().to_owned(), *demand))
             .collect(),
         limited_by: new.limited_by().map(|limit| limit.label().to_owned()),
-    });
+    })
 }
 
 impl Counters {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::GatewayKey;
 use api_snapshot::slo::RequestBatch;
-use api_snapshot::usage::{GATEWAYS_MAX, PortSet, RepeatedBatch, ShardUsage};
+use api_snapshot::usage::{GATEWAYS_MAX, PortSet, Repeated, ShardUsage};
 use rustix::time::{ClockId, clock_gettime};
 
 use super::DataPlane;
@@ -88,7 +88,7 @@ impl DataPlane {
         self.backends.wakeables.waking.notified().await;
     }
 
-    fn request_batch(&self, meter: &mut ReportState) -> Option<RepeatedBatch> {
+    fn request_batch(&self, meter: &mut ReportState) -> Option<Repeated<RequestBatch>> {
         if meter
             .batched_at
             .is_some_and(|at| at.elapsed() < BATCH_PERIOD)

@@ -287,7 +287,7 @@ fn the_status_has_the_use_of_each_budget() {
             .into(),
     };
     let report = Arc::new(ShardUsage {
-        tenants: vec![usage],
+        tenants: vec![usage].into(),
         ..ShardUsage::default()
     });
     world.planner.observe(

@@ -82,7 +82,7 @@ impl World {
                         cpu_millis: cpu_millis + self.neighbours_millis,
                         cpu_millis_max: 1000,
                         memory_percent: 84,
-                        tenants: vec![tenant],
+                        tenants: vec![tenant].into(),
                         ..ShardUsage::default()
                     }),
                 )
