@@ -21,7 +21,7 @@ use self::buckets::Buckets;
 pub(crate) use self::target::RequestTarget;
 use crate::cause::Cause;
 
-/// For the counts of one worker, of at most 500 bytes each.
+/// For the counts of one worker, of up to about 500 bytes each.
 const SLOTS: SlotLimits = SlotLimits {
     reserved: 4,
     per_owner_max: 1024,

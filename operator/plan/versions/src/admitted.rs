@@ -133,7 +133,7 @@ impl Taken {
         let name = listener.hostname.as_deref().unwrap_or(ANY_HOST);
         let reservation = self.reservations.get(name);
         let is_member = spec.sharing.as_ref().is_some_and(|of| of.front().is_some());
-        // A listener without a hostname has a generated name, which nobody can reserve.
+        // A listener without a hostname gets `ANY_HOST`, which must not match a reservation.
         let is_reserved = is_member && listener.hostname.is_some() && reservation.is_some();
         if !is_reserved && !self.hosts.contains_key(gateway) {
             return;

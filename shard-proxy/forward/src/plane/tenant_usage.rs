@@ -19,7 +19,7 @@ pub(super) struct TenantCounters {
     all: Vec<Known>,
     /// [`Shares::added_tenants`] when `all` was complete.
     added: u64,
-    /// At the last report. The next one probably has as many.
+    /// The number of active tenants at the last report. The next report allocates room for as many.
     active_tenants: usize,
     pub(super) meters: Meters,
 }

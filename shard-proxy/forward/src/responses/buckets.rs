@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use api_snapshot::responses::Latencies;
 
-/// The most latencies that fit in the size of the variant `Many`.
+/// With this length, [`Buckets`] takes 16 bytes, which the variant `Many` needs anyway.
 const FEW_MAX: usize = 14;
 
 /// Most rules of a quiet tenant get one request in a report. A whole histogram for each would displace the tenants from the CPU's caches.
