@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use foldhash::HashMap;
+use shard_proxy_table::prefetch;
 use tokio::sync::Notify;
 
 pub(crate) use self::mixed::{MixedStream, MixedTask};
@@ -110,6 +111,10 @@ impl Scheduler {
             tokio::time::sleep(interval).await;
             let elapsed = begun.elapsed();
             let active = self.active.take();
+            // The atomic additions in `publish` keep the CPU from loading the next tenant early.
+            for queue in &active {
+                prefetch(&queue.tenant.account.cpu_nanos);
+            }
             let cpu: Duration = active.iter().map(|queue| queue.publish()).sum();
             let is_late = elapsed
                 .saturating_sub(interval)

@@ -135,8 +135,8 @@ impl<B> Rule<B> {
 
 /// Starts to load the bytes of one value, as a [`Footprint`] does.
 #[inline]
-pub fn prefetch<T>(value: &T) {
-    let address = std::ptr::from_ref(value).addr();
+pub fn prefetch<T>(value: *const T) {
+    let address = value.addr();
     let lines = 0..size_of::<T>().div_ceil(LINE_BYTES).min(LINES_MAX);
     lines.for_each(|line| prefetch_line(address + line * LINE_BYTES));
 }

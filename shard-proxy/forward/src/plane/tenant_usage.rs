@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use api::TenantId;
 use api_snapshot::metering::UsageCounts;
 use api_snapshot::usage::{LIST_MAX, ShardUsage, TenantUsage, UNDIVIDED_BUDGET};
 use foldhash::HashSet;
+use shard_proxy_table::prefetch;
 
 use super::meters::Meters;
 use crate::budget::{Account, Limit};
@@ -58,6 +60,9 @@ impl TenantCounters {
     /// Adds the tenants and the meters to a report, which must have the CPU of the shard. An idle tenant costs a few loads and no lock.
     pub(super) fn report(&mut self, shares: &Shares, period: Period, usage: &mut ShardUsage) {
         self.add_new(shares);
+        if self.active_tenants > 0 {
+            self.prefetch_connected();
+        }
         let mut tenants = Vec::with_capacity(self.active_tenants);
         self.all.retain_mut(|known| {
             let tenant = &known.tenant;
@@ -80,6 +85,16 @@ impl TenantCounters {
         tenants.truncate(LIST_MAX);
         usage.tenants = tenants.into();
         usage.meters = self.meters.report(period.end).into();
+    }
+
+    /// Starts to load the tenants that have connections. The locks in [`Self::report`] keep the CPU from loading the next one early.
+    fn prefetch_connected(&self) {
+        for known in self.all.iter().filter(|known| known.tenant.open() > 0) {
+            prefetch(&*known.counters);
+            prefetch(&known.tenant.account);
+            let (TenantId::Namespace(name) | TenantId::Tenant(name)) = &known.tenant.id;
+            prefetch(name.as_ptr());
+        }
     }
 
     fn add_new(&mut self, shares: &Shares) {
@@ -164,8 +179,6 @@ impl Counters {
 
 #[cfg(test)]
 mod tests {
-    use api::TenantId;
-
     use super::*;
 
     #[test]

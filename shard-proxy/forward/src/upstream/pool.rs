@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use api_snapshot::facts::EndpointAddress;
 use foldhash::fast::FixedState;
-use shard_proxy_table::Footprint;
+use shard_proxy_table::{Footprint, prefetch};
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::net::UdpSocket;
 
@@ -422,6 +422,11 @@ impl Pools {
     pub(crate) fn sweep(&self) {
         let (mut old, now) = (Vec::new(), Instant::now());
         let mut endpoints = self.endpoints.borrow_mut();
+        // The atomic operation in `upgrade` keeps the CPU from loading the next endpoint early.
+        for pool in endpoints.values() {
+            prefetch(pool.endpoint.as_ptr());
+            pool.idle.iter().take(1).for_each(|idle| prefetch(idle));
+        }
         endpoints.retain(|_, pool| {
             let endpoint = pool.endpoint.upgrade();
             let (gone, endpoint) = (endpoint.is_none(), endpoint.as_deref());
