@@ -119,11 +119,9 @@ fn propagation(
         testbed.product,
         quantile_ms(&times, 1.0),
     );
-    table.set(
-        &format!("{title}: responses other than 200 and 404"),
-        testbed.product,
-        Some(errors as f64),
-    );
+    let failed = format!("{title}: responses other than 200 and 404");
+    table.set(&failed, testbed.product, Some(errors as f64));
+    table.require_zero(&failed);
     Ok(median)
 }
 

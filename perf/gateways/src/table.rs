@@ -18,6 +18,8 @@ struct Row {
     cells: BTreeMap<Product, Option<f64>>,
     /// The highest ratio of Shardway to Envoy Gateway, with the name of that limit.
     limit: Option<(&'static str, f64)>,
+    /// Whether Shardway's figure must be 0, whatever the peers have.
+    must_be_zero: bool,
 }
 
 impl Table {
@@ -32,6 +34,10 @@ impl Table {
         self.row(name).limit = Some((kind, ratio_max));
     }
 
+    pub(crate) fn require_zero(&mut self, name: &str) {
+        self.row(name).must_be_zero = true;
+    }
+
     fn row(&mut self, name: &str) -> &mut Row {
         let known = self.rows.iter().position(|row| row.name == name);
         let at = known.unwrap_or_else(|| {
@@ -39,6 +45,7 @@ impl Table {
                 name: name.to_owned(),
                 cells: BTreeMap::new(),
                 limit: None,
+                must_be_zero: false,
             });
             self.rows.len() - 1
         });
@@ -67,7 +74,7 @@ impl fmt::Display for Table {
             names.join(" | ")
         )?;
         writeln!(f, "|{}", "---|".repeat(products.len() + 2))?;
-        let mut judged = BTreeMap::new();
+        let (mut judged, mut counts) = (BTreeMap::new(), Vec::new());
         for row in &self.rows {
             let cells = Vec::from_iter(products.iter().map(|product| cell(row.cells.get(product))));
             let ratio = row.ratio().map(|ratio| format!("{ratio:.3}"));
@@ -81,10 +88,13 @@ impl fmt::Display for Table {
             if let (Some((kind, max)), Some(ratio)) = (row.limit, row.ratio()) {
                 judged.insert(kind, (&row.name, ratio, max));
             }
+            if let (true, Some(ours)) = (row.must_be_zero, row.cells.get(&Product::Shardway)) {
+                counts.push((&row.name, ours.unwrap_or(f64::INFINITY), 0.0));
+            }
         }
-        for (name, ratio, max) in judged.into_values() {
-            let word = if ratio <= max { "PASS" } else { "MISS" };
-            write!(f, "\n{word}  {name}: {ratio:.3} (must be <= {max})")?;
+        for (name, figure, max) in judged.into_values().chain(counts) {
+            let word = if figure <= max { "PASS" } else { "MISS" };
+            write!(f, "\n{word}  {name}: {figure:.3} (must be <= {max})")?;
         }
         Ok(())
     }
@@ -123,5 +133,16 @@ mod tests {
         );
         table.set("20", Product::Shardway, None);
         assert!(table.to_string().contains("MISS  20: inf"));
+    }
+
+    #[test]
+    fn one_error_misses_the_limit_although_the_peer_has_more() {
+        let mut table = Table::default();
+        table.require_zero("errors");
+        table.set("errors", Product::EnvoyGateway, Some(2.0));
+        for (ours, verdict) in [(0.0, "PASS  errors"), (1.0, "MISS  errors")] {
+            table.set("errors", Product::Shardway, Some(ours));
+            assert!(table.to_string().contains(verdict), "{table}");
+        }
     }
 }
