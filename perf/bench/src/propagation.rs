@@ -14,6 +14,7 @@ const SIZE: Size = Size {
 
 /// Measures new routes beside each number of existing routes.
 pub(crate) fn propagation(sizes: &[usize], samples: usize) -> anyhow::Result<()> {
+    proc::allow_many_files()?;
     let endpoint = backend::start(2, || {})?;
     let mut first_size = None;
     for routes in sizes {

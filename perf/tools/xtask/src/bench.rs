@@ -71,7 +71,9 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     let mut bin = build_optimised(PROGRAMS)?;
     let (needs_shipped_shard, with_envoy) = match name.to_str() {
         Some("grpc" | "policy-cpu" | "proxy" | "tls") => (true, true),
-        Some("http3" | "l4" | "pool" | "processors" | "soak") => (true, false),
+        Some("change" | "http3" | "l4" | "pool" | "processors" | "propagation" | "soak") => {
+            (true, false)
+        }
         _ => (false, false),
     };
     let release_shard = bin.join("shard-proxy");
