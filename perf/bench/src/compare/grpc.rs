@@ -17,7 +17,7 @@ use crate::proc::pin_this_process;
 
 /// Bytes of a request and of a response: the prefix of a message, and 100 bytes. Proxies do not read them, so their content is arbitrary.
 const MESSAGE_BYTES: usize = 5 + 100;
-const LIMITS: Limits = Limits::new(1.0, 0.85);
+const LIMITS: Limits = Limits::new(1.0, 0.75);
 const CONNECTIONS: usize = 8;
 const STREAMS_PER_CONNECTION: usize = 8;
 

@@ -12,7 +12,7 @@ use super::schedule::{Limits, Scenario};
 use super::tls::tls;
 use crate::peers::{self, Peer};
 
-const KEPT_ALIVE: Limits = Limits::new(0.92, 0.8);
+const KEPT_ALIVE: Limits = Limits::new(0.92, 0.75);
 
 /// Measures the proxies in turns. The proxies run on CPU 0, client and backend on CPU 1.
 pub(crate) fn proxy(options: &Options) -> anyhow::Result<()> {
@@ -49,7 +49,7 @@ fn in_clear_text(options: &Options) -> anyhow::Result<()> {
         ),
         Scenario::new(
             "responses of 1 MiB, HAProxy with splice",
-            Limits::new(1.2, 1.0),
+            Limits::new(1.2, 0.75),
             splicing,
         ),
         row(

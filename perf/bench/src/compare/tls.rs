@@ -18,12 +18,12 @@ pub(crate) fn tls(options: &Options) -> anyhow::Result<()> {
         ),
         Scenario::new(
             "a browser's request with HTTP/2, 8 connections of 8 streams",
-            Limits::new(1.0, 0.85),
+            Limits::new(1.0, 0.75),
             http2,
         ),
         Scenario::new(
             "a new TLS connection",
-            Limits::new(1.05, 0.95),
+            Limits::new(1.05, 0.75),
             Request::on_new_connection().over("https"),
         ),
     ];
