@@ -425,7 +425,9 @@ impl Pools {
         // The atomic operation in `upgrade` keeps the CPU from loading the next endpoint early.
         for pool in endpoints.values() {
             prefetch(pool.endpoint.as_ptr());
-            pool.idle.iter().take(1).for_each(|idle| prefetch(idle));
+            if let Some(oldest) = pool.idle.first() {
+                prefetch(oldest);
+            }
         }
         endpoints.retain(|_, pool| {
             let endpoint = pool.endpoint.upgrade();
