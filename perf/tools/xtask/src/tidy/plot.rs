@@ -18,7 +18,7 @@ struct Plot {
 
 #[rustfmt::skip] // a table
 const PLOTS: [Plot; 3] = [
-    Plot { file: "docs/images/memory.svg", title: "MiB of memory for 200 Gateways; shorter is better", table_start: "| MiB of memory |", column: 3, is_ratio: false },
+    Plot { file: "docs/images/memory.svg", title: "MiB of memory for 20 Gateways; shorter is better", table_start: "| MiB of memory |", column: 2, is_ratio: false },
     Plot { file: "docs/images/pool.svg", title: "Many quiet tenants: CPU relative to the best peer; shorter is better", table_start: "| tenants and requests |", column: 4, is_ratio: true },
     Plot { file: "docs/images/cpu.svg", title: "One busy route: CPU relative to the best peer; shorter is better", table_start: "| request | Shardway | HAProxy | nginx |", column: 5, is_ratio: true },
 ];
