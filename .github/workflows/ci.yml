@@ -42,11 +42,6 @@ jobs:
         run: |
           conda create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba=2.9.0
           sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
-      - name: Install Python 2.7 for Autobahn
-        if: inputs.full
-        run: |
-          micromamba create --yes --quiet --prefix "$RUNNER_TEMP/python2" --override-channels --channel conda-forge python=2.7.15 pip=20.1.1
-          sudo ln -s "$RUNNER_TEMP/python2/bin/python2.7" /usr/local/bin/python2.7
       - name: Prepare the runner
         run: |
           # Docker's containerd conflicts with the packages that the cluster installs.

@@ -84,6 +84,18 @@ pub const DOTNET: Packages = Packages { name: "dotnet", pins: &[
     ["dotnet-aspnetcore", "8.0.15",  "ha770c72_1", "14c20cb9eb0359755532bb89c61bbb4d181e7d44223b070e86baadc3fcc8864e"],
 ]};
 
+/// Python 2.7 with pip, for Autobahn.
+#[rustfmt::skip] // a table
+pub const PYTHON_2: Packages = Packages { name: "python-2", pins: &[
+    ["python",          "2.7.15",     "h5a48372_1011_cpython", "1aab076b979046983a74d10b890dc4534eaedcc08a6e2f4e7fb16cc4a05e02e0"],
+    ["pip",             "20.1.1",     "pyh9f0ad1d_0",          "d36d4300f320f6f8352548dbd8750dbf9679fe4e439b23bab9e2797663491275"],
+    ["setuptools",      "44.0.0",     "py27_0",                "3383e099e1266bc539c89b5ba07c0bef838d5e9d7c29f8b82dd39aaa556a9b49"],
+    ["wheel",           "0.37.1",     "pyhd8ed1ab_0",          "aede66e6370f3b936164a703e48362f9080d7162234058fb2ee63cc84d528afc"],
+    ["openssl",         "1.1.1w",     "hd590300_0",            "4fe19885c77f0758084feb54954bd1977dfeeab7134fba0a1d9c0cfff821d6bd"],
+    ["ca-certificates", "2026.10.18", "hbd8a1cb_0",            "d65aa0c8990f34e1e86e6b505c8a149fea6cfbfcccef087a77c0bcb0b4fbe159"],
+    ["libffi",          "3.2.1",      "he1b5a44_1007",         "992246df63724484e9ee8652ce3ca0237f707961beab8b813096bbc647cf84f4"],
+]};
+
 /// `llvm-profdata-22`, which reads the profiles of the toolchain's LLVM, and its libraries.
 #[rustfmt::skip] // a table
 pub const LLVM_TOOLS: Packages = Packages { name: "llvm-tools", pins: &[

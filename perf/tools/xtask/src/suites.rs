@@ -112,13 +112,8 @@ fn require_programs(name: &str) -> Result<(), &'static str> {
     match name {
         "applications" => machine::conda().and_then(|()| node::require()),
         "grpc" | "h2spec" | "http3" | "processors" | "providers" => machine::go(),
-        "autobahn" => {
-            let output = Command::new(python2()).arg("--version").output();
-            output
-                .is_ok_and(|output| output.status.success())
-                .then_some(())
-                .ok_or("it needs Python 2.7; set SHARDWAY_PYTHON2 to its program")
-        }
+        "autobahn" if own_python2().is_none() => machine::conda()
+            .map_err(|_| "install micromamba on amd64, or set SHARDWAY_PYTHON2 to a Python 2.7"),
         _ => Ok(()),
     }
 }
@@ -305,22 +300,30 @@ fn sslyze() -> Result<PathBuf, String> {
     Ok(program)
 }
 
-/// The last version of Autobahn's suite.
-const AUTOBAHN: &str = "autobahntestsuite==25.10.1";
-
-fn python2() -> OsString {
-    std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into())
+/// The machine's Python 2.7, if it has one that starts.
+fn own_python2() -> Option<OsString> {
+    let python = std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into());
+    let output = Command::new(&python).arg("--version").output().ok()?;
+    output.status.success().then_some(python)
 }
 
-/// Installs Autobahn.
+/// Installs Autobahn, and Python 2.7 if the machine has none.
 fn autobahn() -> Result<Vec<OsString>, String> {
-    let python = python2();
+    let python = match own_python2() {
+        Some(python) => python,
+        None => perf_conda::PYTHON_2
+            .install(&target().join("suites/conda"))
+            .map_err(|error| error.to_string())?
+            .join("python2.7")
+            .into(),
+    };
     let packages = target().join("suites/autobahn");
     if !packages.join("bin/wstest").exists() {
         let mut pip = Command::new(&python);
         pip.args(["-m", "pip", "install", "--quiet", "--target"])
             .arg(&packages)
-            .arg(AUTOBAHN);
+            .arg("--requirement")
+            .arg(root().join("perf/bench/autobahn.txt"));
         run(pip)?;
         // The package `zope` has no such file, which Python 2.7 needs.
         let file = packages.join("zope/__init__.py");
