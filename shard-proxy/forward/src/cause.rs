@@ -47,7 +47,7 @@ connection_causes! {
     Resets = "resets";
     /// An HTTP/2 client did not read its responses, or read them too slowly.
     Unread = "unread";
-    /// An HTTP/2 client reached another limit for its connection, which the error names.
+    /// A client of HTTP/2 or HTTP/3 reached another limit for its connection, which the error names.
     Http2Limit = "http2_limit";
     /// A client of HTTP/2 or HTTP/3 sent nothing, and did not answer a PING.
     PingTimeout = "ping_timeout";

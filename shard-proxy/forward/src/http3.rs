@@ -5,6 +5,9 @@
 //!   datagram ----------> Driver --> quinn --> Session: heads, control --> ReceivedBody
 //!   socket <------------ Driver <-- quinn <------------------------------ Sender
 //! ```
+//! A request passes `QuicPort::dispatch`, `QuicPort::admit` for its first packet, `connection::http3::serve`, `Driver::receive`,
+//! `Session::read_head`, `SharedSession::accept`, `connection::http2::stream::begin` and `request::handle`. HTTP/2 shares the last two.
+//!
 //! The requests write into quinn's buffers. The driver runs after them, so the responses of a round share their packets.
 //!
 //! The shard announces no dynamic table for QPACK, and omits server push, 0-RTT, extended CONNECT and datagrams.
@@ -17,7 +20,7 @@ mod uni_stream;
 
 pub(crate) use self::congestion::Congestion;
 pub(crate) use self::frame::Code;
-pub(crate) use self::session::{Ended, Limits, Link, ReceivedBody, Session};
+pub(crate) use self::session::{Ended, Limits, ReceivedBody, Session, SharedSession};
 
 /// Reads the bytes as a request stream and as a unidirectional stream. The result must not depend on how packets divide them.
 pub(crate) fn fuzz(bytes: &[u8]) {

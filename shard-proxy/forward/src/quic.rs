@@ -40,9 +40,9 @@ use tokio::sync::Notify;
 
 pub(crate) use self::admission::Admitted;
 pub(crate) use self::driver::Driver;
-pub(crate) use self::tls::{Chooser, Refusal, choosing};
+pub(crate) use self::tls::{Chooser, Refusal, with_chooser};
 use crate::context::{Client, OpenConnection, Phase, Socket, SocketSpec, Worker};
-use crate::http3::{Code, Link};
+use crate::http3::{Code, SharedSession};
 use crate::quic_events::QuicEvent;
 use crate::shares::{MIXED_TENANT, Tenant};
 
@@ -68,7 +68,7 @@ const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 const EARLY_BYTES_MAX: u64 = 16 * 1024;
 /// Time between two checks whether a stopped port can close.
 const CLOSE_CHECK: Duration = Duration::from_millis(50);
-/// Time in which the packets of a closed connection get no answer. Short, because a client that has missed the close needs the stateless reset.
+/// Time in which the shard does not answer packets of a closed connection. Short, because a client that has missed the close needs the stateless reset.
 const CLOSING_PERIOD: Duration = Duration::from_millis(250);
 /// With more connections in their closing period, that of the oldest ends early.
 const CLOSING_MAX: usize = 64;
@@ -77,7 +77,7 @@ thread_local! {
     static INPUT: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Returns the task of a new connection.
+/// Returns the task of a new connection. The worker passes `connection::serve_quic`.
 pub(crate) type Serve = fn(OpenConnection, Client, Admitted) -> Pin<Box<dyn Future<Output = ()>>>;
 
 /// The sockets of all workers at one address.
@@ -115,14 +115,14 @@ impl AsRawFd for OwnSocket {
 pub(crate) struct QuicPort {
     worker: Rc<Worker>,
     serve: Serve,
-    /// For new connections.
+    /// The Gateway, the listener port and the phase of the shutdown that new connections get.
     socket: RefCell<Rc<Socket>>,
     group: Arc<SocketGroup>,
     readiness: AsyncFd<OwnSocket>,
     udp: UdpSocketState,
     endpoint: RefCell<Endpoint>,
     settings: ServerConfig,
-    connections: RefCell<HashMap<ConnectionHandle, Rc<Link>>>,
+    connections: RefCell<HashMap<ConnectionHandle, Rc<SharedSession>>>,
     /// Connections that the shard has just closed, oldest first. Their packets get no answer until that time.
     closing: RefCell<VecDeque<(Instant, ConnectionHandle)>>,
     is_stopped: Cell<bool>,
@@ -208,8 +208,8 @@ impl QuicPort {
     pub(crate) fn displace(&self) {
         self.is_closed.set(true);
         self.changed.notify_one();
-        for link in self.connections.borrow().values() {
-            link.close(Code::NO_ERROR);
+        for shared in self.connections.borrow().values() {
+            shared.close(Code::NO_ERROR);
         }
     }
 
@@ -219,13 +219,13 @@ impl QuicPort {
             self.connections
                 .borrow()
                 .values()
-                .for_each(|link| link.wake_driver());
+                .for_each(|shared| shared.wake_driver());
         }
     }
 
-    /// Whether connections from before the stop remain. Until then, the port admits new ones too. A client that reconnects from the same UDP port reaches this shard again,
-    /// as long as its socket or its pod exists. Such late connections do not count, or a busy client would keep both forever.
-    fn must_stay_open(&self) -> bool {
+    /// Whether a stopped port still admits connections. It does while connections from before the stop remain, because a client that reconnects
+    /// from the same UDP port reaches this shard again. Later connections do not extend this time, or a busy client would keep the pod forever.
+    fn admits_after_stop(&self) -> bool {
         let is_draining = self.worker.phase.get() != Phase::Serving;
         !self.socket.borrow().has_reached(Phase::Removed)
             && (self.group.connections_before_stop.load(Relaxed) > 0
@@ -235,7 +235,7 @@ impl QuicPort {
     async fn receive(self: Rc<Self>) {
         while !self.is_closed.get() {
             if self.is_stopped.get()
-                && !self.must_stay_open()
+                && !self.admits_after_stop()
                 && self.group.connections.load(Relaxed) == 0
             {
                 break;
@@ -281,7 +281,7 @@ impl QuicPort {
         }
     }
 
-    /// Returns whether further messages can wait in the socket.
+    /// Returns whether the socket may have more messages.
     fn receive_batch(self: &Rc<Self>) -> bool {
         INPUT.with_borrow_mut(|input| {
             input.resize(BATCH * MESSAGE_BYTES_MAX, 0);
@@ -291,7 +291,7 @@ impl QuicPort {
             let mut messages = [RecvMeta::default(); BATCH];
             let count = match self
                 .udp
-                .recv(self.own_socket().into(), &mut buffers, &mut messages)
+                .recv(self.udp_socket().into(), &mut buffers, &mut messages)
             {
                 Ok(count) => count,
                 Err(error) => return error.kind() != io::ErrorKind::WouldBlock,
@@ -329,7 +329,7 @@ impl QuicPort {
                 let connections = self.connections.borrow();
                 if connections
                     .get(&handle)
-                    .is_some_and(|link| !link.queue_datagram(event, datagram.len()))
+                    .is_some_and(|shared| !shared.queue_datagram(event, datagram.len()))
                 {
                     self.count(QuicEvent::QueueFull);
                 }
@@ -340,8 +340,8 @@ impl QuicPort {
         }
     }
 
-    fn add(&self, handle: ConnectionHandle, link: Rc<Link>) {
-        self.connections.borrow_mut().insert(handle, link);
+    fn add(&self, handle: ConnectionHandle, shared: Rc<SharedSession>) {
+        self.connections.borrow_mut().insert(handle, shared);
     }
 
     /// Issues or retires the IDs of a connection, or forgets it.
@@ -391,7 +391,7 @@ impl QuicPort {
             segment_size: transmit.segment_size,
             src_ip: transmit.src_ip,
         };
-        let sent = self.udp.try_send(self.own_socket().into(), &transmit);
+        let sent = self.udp.try_send(self.udp_socket().into(), &transmit);
         let is_blocked = sent.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
         if is_blocked {
             self.count(QuicEvent::SendBlocked);
@@ -399,7 +399,7 @@ impl QuicPort {
         !is_blocked
     }
 
-    fn own_socket(&self) -> &UdpSocket {
+    fn udp_socket(&self) -> &UdpSocket {
         &self.group.sockets[self.worker.index]
     }
 

@@ -216,6 +216,12 @@ impl Streams {
         }
     }
 
+    /// Counts a stream that the client reset before the shard had its head, as a request and as a rapid reset.
+    pub(crate) fn reset_before_request(&self, budget: u32) {
+        self.begun.update(|begun| begun + 1);
+        self.reset(Duration::ZERO, budget);
+    }
+
     /// Ends streams whose client does not read. Returns when the whole connection must end.
     ///
     /// Cancel safe.

@@ -25,7 +25,7 @@ pub(crate) struct Fields {
     has_regular: bool,
     pub(crate) is_malformed: bool,
     /// Whether `headers` lacks some, because they exceed the limit.
-    is_too_large: bool,
+    pub(crate) is_too_large: bool,
 }
 
 /// The head of a client's request.

@@ -43,7 +43,12 @@ pub fn decode_trailers(section: &[u8], list_bytes_max: usize) -> Result<HeaderMa
     fields.into_trailers().ok_or(Refused::Malformed)
 }
 
-/// Sections 4.5.1 to 4.5.6. One byte stands for at most one static entry, so the time is proportional to the length.
+/// The work of decoding a section, in the bytes that the limit for its list counts. Each of its bytes can be a field.
+pub fn decoding_cost(section: &[u8]) -> usize {
+    section.len().saturating_mul(FIELD_OVERHEAD_BYTES)
+}
+
+/// Sections 4.5.1 to 4.5.6. Without a dynamic table, no later section depends on this one, so it stops when the result is certain.
 fn decode(mut section: &[u8], list_bytes_max: usize) -> Option<Fields> {
     let block = &mut section;
     let required_inserts = decoder::integer(block, 8)?;
@@ -78,6 +83,9 @@ fn decode(mut section: &[u8], list_bytes_max: usize) -> Option<Fields> {
             other => other,
         };
         fields.add(field, list_bytes <= list_bytes_max);
+        if fields.is_malformed || fields.is_too_large {
+            break;
+        }
     }
     Some(fields)
 }
@@ -210,6 +218,16 @@ mod tests {
             Some(Cause::HeadTooLarge)
         );
         assert_eq!(decode_trailers(GET, 1000), Err(Refused::Malformed));
+    }
+
+    #[test]
+    fn nothing_is_decoded_after_the_limit_or_a_malformed_field() {
+        const UNDECODABLE: &[u8] = b"\x80";
+        let too_many = [&[0xdd; 30], UNDECODABLE].concat();
+        let refusal = get_with(&too_many, 1000).unwrap().refusal;
+        assert_eq!(refusal, Some(Cause::HeadTooLarge));
+        let second_path = [b"\xc1", UNDECODABLE].concat();
+        assert_eq!(get_with(&second_path, 1000).err(), Some(Refused::Malformed));
     }
 
     #[test]

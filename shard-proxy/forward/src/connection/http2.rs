@@ -97,7 +97,7 @@ pub(super) async fn serve(
             if let Poll::Ready(ended) = transferred {
                 return Poll::Ready(ended);
             }
-            requests.begin_round();
+            requests.collect_woken();
             while let Some((request, sender, receiver)) = link.accept() {
                 let body = receiver
                     .filter(|receiver| !receiver.is_read())
@@ -142,7 +142,7 @@ pub(super) async fn serve(
     let closing = Box::pin(close(driver, watch, end));
     // The requests learn of the end, and record it.
     let ending = poll_fn(|cx| {
-        requests.begin_round();
+        requests.collect_woken();
         requests.poll(cx, &connection.state.mixed)
     });
     tokio::join!(closing, ending);

@@ -15,7 +15,7 @@ use super::http2::{Requests, stream};
 use super::{Selected, keep_certificates, phase_lasts, port_policy, report, select_listener};
 use crate::cause::{ConnectionCause, ConnectionFailure};
 use crate::context::{Client, Connection, OpenConnection, Phase, Protocol};
-use crate::http3::{Code, Ended, Limits, Link};
+use crate::http3::{Code, Ended, Limits, SharedSession};
 use crate::quic::{self, Admitted, Chooser, Driver, Refusal};
 use crate::request_body::StreamBody;
 use crate::scheduler::MixedTask;
@@ -69,6 +69,7 @@ async fn handshake(
     admitted: &mut Admitted,
 ) -> Result<(Driver, Client, Option<String>), Option<ConnectionFailure>> {
     let config = client.port_config();
+    // quinn calls `chooser` when the ClientHello is complete, and takes only the TLS settings. `choice` carries the rest of the result.
     let choice = Rc::new(RefCell::new(None));
     let chooser: Chooser = {
         let (client, choice) = (client.clone(), Rc::clone(&choice));
@@ -82,7 +83,7 @@ async fn handshake(
         Some(Choice::Refused(failure)) => failure,
         chosen => Some(handshake_failure(error, chosen.is_some())),
     };
-    let accepted = quic::choosing(&chooser, || admitted.accept(config));
+    let accepted = quic::with_chooser(&chooser, || admitted.accept(config));
     let accepted = accepted.map_err(|error| failed(Ended::Quic(error)))?;
     let limits = Limits {
         streams_max: config.h2_streams_max,
@@ -97,7 +98,7 @@ async fn handshake(
         Rc::clone(&client.state),
     );
     let connecting = poll_fn(|cx| {
-        quic::choosing(&chooser, || driver.receive())?;
+        quic::with_chooser(&chooser, || driver.receive())?;
         if driver.is_connected() {
             return Poll::Ready(Ok(()));
         }
@@ -113,7 +114,7 @@ async fn handshake(
     let Some(Choice::Served(client, server_name)) = choice.take() else {
         return Err(Some(ConnectionCause::Tls.into()));
     };
-    let chain = driver.link().peer_certificates();
+    let chain = driver.shared().peer_certificates();
     keep_certificates(
         &client,
         server_name.as_deref().unwrap_or_default(),
@@ -168,7 +169,7 @@ fn handshake_failure(ended: Ended, has_hello: bool) -> ConnectionFailure {
 /// Reports the responses that the client has not acknowledged when the connection ends. A running request reports that itself.
 struct DeliveryWatch<'a> {
     connection: &'a Connection,
-    link: &'a Link,
+    shared: &'a SharedSession,
 }
 
 impl Drop for DeliveryWatch<'_> {
@@ -180,7 +181,7 @@ impl Drop for DeliveryWatch<'_> {
             peer,
             ..
         } = self.connection;
-        if self.link.is_delivering() && !state.is_loss_reported.get() {
+        if self.shared.is_delivering() && !state.is_loss_reported.get() {
             // Its request has counted as a good one when quinn took the response.
             if state.is_cut_off() {
                 gateway
@@ -203,28 +204,32 @@ async fn serve_requests(
     client: &Client,
     server_name: Option<String>,
 ) -> Result<(), ConnectionFailure> {
-    let (streams, link) = (Streams::of_quic(), Rc::clone(driver.link()));
+    let (streams, shared) = (Streams::of_quic(), Rc::clone(driver.shared()));
     let protocol = Protocol::Multiplexed(Rc::clone(&streams));
     let connection = Connection::new(client, client.config(), Some(server_name), protocol);
     let (mut requests, mixed) = (Requests::new(), &connection.state.mixed);
+    // A round receives datagrams, polls each woken request once, and sends datagrams. It can take several turns of the task.
     let serving = poll_fn(|cx| {
         if !requests.is_in_round() {
             // First, so that the wake-ups from the datagrams do not wake this task again.
-            requests.begin_round();
+            requests.collect_woken();
             if connection.gateway.is_removed() && connection.socket.has_reached(Phase::Closing) {
-                link.refuse_further_requests();
+                shared.refuse_further_requests();
             }
             if let Err(ended) = for_streams(mixed, || driver.receive()) {
                 return Poll::Ready(ended);
             }
             // Again, for the requests that the datagrams have woken.
-            requests.begin_round();
-            while let Some((request, sender, body)) = link.accept() {
+            requests.collect_woken();
+            while let Some((request, sender, body)) = shared.accept() {
                 let body = body.map(|body| StreamBody::Http3(Box::new(body)));
                 let (future, stream) = stream::begin(&connection, &streams, request, sender, body);
                 requests.start(future, stream);
             }
-            if connection.state.socket().gateway.is_leaving() && !link.is_shutting_down() {
+            for _ in 0..std::mem::take(&mut shared.session().early_resets) {
+                streams.reset_before_request(connection.worker.config.h2_resets_max);
+            }
+            if connection.state.socket().gateway.is_leaving() && !shared.is_shutting_down() {
                 streams.retire();
             }
         }
@@ -236,22 +241,27 @@ async fn serve_requests(
     });
     let watch = DeliveryWatch {
         connection: &connection,
-        link: &link,
+        shared: &shared,
     };
-    let result = run(&connection, &streams, &link, serving).await;
+    let result = run(&connection, &streams, &shared, serving).await;
     drop(watch);
-    link.close(match &result {
+    shared.close(match &result {
         Ok(()) => Code::NO_ERROR,
         Err(_) => Code::EXCESSIVE_LOAD,
     });
     drop(driver);
     // The requests learn of the end, and record it.
     poll_fn(|cx| {
-        requests.begin_round();
+        requests.collect_woken();
         requests.poll(cx, mixed)
     })
     .await;
-    result.map_err(Into::into)
+    result.map_err(|cause| ConnectionFailure {
+        cause,
+        // As in HTTP/2, the error names the limit. HTTP/3 has only this one.
+        error: (cause == ConnectionCause::Http2Limit)
+            .then(|| io::Error::other("too_many_internal_resets")),
+    })
 }
 
 /// On a connection with several tenants, those with running streams pay for the packets.
@@ -267,7 +277,7 @@ fn for_streams<T>(mixed: &OnceCell<Box<MixedTask>>, transfer: impl FnOnce() -> T
 async fn run(
     connection: &Connection,
     streams: &Streams,
-    link: &Link,
+    shared: &SharedSession,
     mut serving: impl Future<Output = Ended> + Unpin,
 ) -> Result<(), ConnectionCause> {
     let (config, socket) = (&connection.config, &connection.socket);
@@ -297,16 +307,16 @@ async fn run(
         match verdict {
             Verdict::Resets => return Err(ConnectionCause::Resets),
             Verdict::Unread => return Err(ConnectionCause::Unread),
-            Verdict::Idle if link.has_sent_goaway() => {
+            Verdict::Idle if shared.has_sent_goaway() => {
                 let now = Instant::now();
-                if !link.is_delivering()
+                if !shared.is_delivering()
                     || now >= *delivery_limit.get_or_insert(now + config.client_idle_timeout)
                 {
                     return Ok(());
                 }
             }
-            Verdict::Idle => link.send_goaway(),
-            Verdict::Retired => link.send_goaway_after_first_request(),
+            Verdict::Idle => shared.send_goaway(),
+            Verdict::Retired => shared.send_goaway_after_first_request(),
         }
         is_ending = true;
         streams.goaway();

@@ -2,6 +2,7 @@
 
 mod body;
 mod heads;
+mod reading;
 mod sender;
 
 use std::cell::{Cell, RefCell, RefMut};
@@ -12,10 +13,11 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use quinn_proto::{ConnectionError, ConnectionEvent, Dir, Event, ReadError, StreamEvent, StreamId};
+use quinn_proto::{ConnectionError, ConnectionEvent, Dir, Event, StreamEvent, StreamId};
 
 pub(crate) use self::body::ReceivedBody;
 use self::heads::{Accepted, PendingHead};
+use self::reading::ReadBudget;
 use self::sender::Sender;
 use super::frame::{self, Code};
 use super::uni_stream::{self, SeenTypes, UniReader};
@@ -45,7 +47,7 @@ pub(crate) enum Ended {
 }
 
 /// An HTTP/3 connection, which its port, its driver and its requests share.
-pub(crate) struct Link {
+pub(crate) struct SharedSession {
     session: RefCell<Session>,
     /// With their sizes.
     pub(crate) datagrams: RefCell<VecDeque<(ConnectionEvent, usize)>>,
@@ -53,6 +55,7 @@ pub(crate) struct Link {
     pub(crate) driver_waker: Cell<Option<Waker>>,
 }
 
+/// The QUIC connection, and the state of its HTTP/3 streams.
 pub(crate) struct Session {
     pub(crate) quic: quinn_proto::Connection,
     pub(super) limits: Limits,
@@ -74,8 +77,11 @@ pub(crate) struct Session {
     control: Option<StreamId>,
     /// What the control stream has not taken yet.
     control_output: Vec<u8>,
-    /// Streams that have ended before their request began.
+    read_budget: ReadBudget,
+    /// Streams that have violated the protocol before their request began.
     failed_streams: u32,
+    /// Streams that the client has reset before their request began, since the connection has last counted them.
+    pub(crate) early_resets: u32,
     /// All bytes that quinn has taken for responses.
     pub(super) written_bytes: u64,
     /// Estimates of the bytes in quinn's buffers, which it does not tell.
@@ -99,12 +105,12 @@ pub(super) struct RequestState {
     /// Whether quinn has the whole response.
     pub(super) is_answered: bool,
     /// `written_bytes` of the session after the last write of this stream.
-    pub(super) turn: u64,
+    pub(super) last_write_offset: u64,
     /// Whether quinn has offered it room since [`SendHalf::has_waited_for_others`](crate::http2::SendHalf::has_waited_for_others).
     pub(super) had_room: bool,
 }
 
-impl Link {
+impl SharedSession {
     pub(crate) fn new(quic: quinn_proto::Connection, limits: Limits) -> Rc<Self> {
         let mut control_output = Vec::new();
         frame::write_integer(&mut control_output, uni_stream::CONTROL);
@@ -126,7 +132,9 @@ impl Link {
                 seen_types: SeenTypes::default(),
                 control: None,
                 control_output,
+                read_budget: ReadBudget::default(),
                 failed_streams: 0,
+                early_resets: 0,
                 written_bytes: 0,
                 unread_bytes: 0,
                 unacknowledged_bytes: 0,
@@ -260,12 +268,15 @@ impl Session {
         }
     }
 
-    /// Handles all that quinn reports.
+    /// Begins a round: continues the deferred reads, and handles all that quinn reports.
     pub(crate) fn handle_events(&mut self, now: Instant) {
         // First, because responses can take all room for sending.
         self.flush_control();
+        self.read_budget.refill();
+        let deferred = self.read_budget.take_deferred().into_iter();
+        let mut deferred = deferred.map(|id| Event::Stream(StreamEvent::Readable { id }));
         let mut writers = Vec::new();
-        while let Some(event) = self.quic.poll() {
+        while let Some(event) = deferred.next().or_else(|| self.quic.poll()) {
             let handled = match event {
                 Event::Connected => {
                     self.is_connected = true;
@@ -285,8 +296,10 @@ impl Session {
                 self.close(code);
             }
         }
-        // The first one can take all room, so it is the one that has waited longest.
-        writers.sort_by_key(|(turn, _)| *turn);
+        // For the bodies, so that many new requests cannot starve an upload.
+        self.read_budget.refill();
+        // The first writer can fill the send window, so the one that has waited longest comes first.
+        writers.sort_by_key(|(offset, _)| *offset);
         writers.into_iter().for_each(|(_, writer)| writer.wake());
     }
 
@@ -346,7 +359,8 @@ impl Session {
             StreamEvent::Writable { id } => {
                 if let Some(waiting) = self.requests.get_mut(&id) {
                     waiting.had_room = true;
-                    writers.extend(waiting.writer.take().map(|writer| (waiting.turn, writer)));
+                    let offset = waiting.last_write_offset;
+                    writers.extend(waiting.writer.take().map(|writer| (offset, writer)));
                 }
             }
             StreamEvent::Finished { .. } => {
@@ -378,29 +392,18 @@ impl Session {
         self.heads.len() * self.limits.section_bytes_max
     }
 
-    fn read_uni_stream(&mut self, id: StreamId, mut reader: UniReader) -> Result<(), Code> {
-        loop {
-            match self.read_chunk(id) {
-                Ok(Some(bytes)) => reader.read(bytes, &mut self.seen_types)?,
-                Err(ReadError::Blocked) => break,
-                _ if reader.is_critical() => return Err(Code::CLOSED_CRITICAL_STREAM),
-                _ => return Ok(()),
-            }
-        }
-        self.uni_streams.push((id, reader));
-        Ok(())
+    pub(crate) fn open_uni_streams(&self) -> usize {
+        self.uni_streams.len()
     }
 
-    /// `None` at the end of the stream. A stream that the shard has stopped counts as reset.
-    pub(super) fn read_chunk(&mut self, id: StreamId) -> Result<Option<Bytes>, ReadError> {
-        let mut stream = self.quic.recv_stream(id);
-        let stopped = |_| ReadError::Reset(Code::REQUEST_CANCELLED.into());
-        let chunk = stream.read(true).map_err(stopped)?.next(usize::MAX)?;
-        let bytes = chunk.map(|chunk| chunk.bytes);
-        self.unread_bytes = self
-            .unread_bytes
-            .saturating_sub(bytes.as_ref().map_or(0, Bytes::len));
-        Ok(bytes)
+    /// quinn grants new streams only in batches of an eighth of the limit. A client whose other streams stay open would wait forever.
+    pub(crate) fn grant_last_streams(&mut self) {
+        let max = self.limits.streams_max;
+        if self.quic.streams().remote_open_streams(Dir::Bi) >= u64::from(max - max / 8) {
+            // With a limit of 0, each freed stream is a batch.
+            self.quic.set_max_concurrent_streams(Dir::Bi, 0_u32.into());
+            self.quic.set_max_concurrent_streams(Dir::Bi, max.into());
+        }
     }
 
     fn flush_control(&mut self) {

@@ -46,7 +46,7 @@ impl QuicPort {
             self.send(&refusal, &output);
             return;
         }
-        if self.is_stopped.get() && !self.must_stay_open() {
+        if self.is_stopped.get() && !self.admits_after_stop() {
             // The client repeats its packet, and another shard gets it when this socket has closed.
             self.count(QuicEvent::Ignored);
             return self.endpoint.borrow_mut().ignore(incoming);
@@ -132,7 +132,7 @@ impl Admitted {
         &self.port
     }
 
-    /// Begins the handshake. Call it once, within [`super::choosing`].
+    /// Begins the handshake. Call it once, within [`super::with_chooser`].
     ///
     /// # Errors
     /// If the first packets are invalid, or the server name is refused.

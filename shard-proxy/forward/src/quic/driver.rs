@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use quinn_proto::{ConnectionHandle, Transmit};
 use tokio::time::Sleep;
 
-use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES};
 use crate::context::ConnectionState;
-use crate::http3::{Code, Ended, Limits, Link, Session};
+use crate::http3::{Code, Ended, Limits, Session, SharedSession};
 use crate::streams::Streams;
 
 /// System calls for sending in one turn of the connection. Each can have many datagrams.
@@ -24,8 +24,9 @@ const SEND_WINDOW_BYTES: std::ops::RangeInclusive<u64> = 64 * 1024..=4 * 1024 * 
 const BLOCKED_PAUSE: Duration = Duration::from_millis(1);
 /// Silence after which the client of a running request gets a PING. Clients and NATs forget a connection after 30 s (RFC 9308 section 3.2).
 const PING_AFTER: Duration = Duration::from_secs(10);
-/// An acknowledgement, or what a packet has beside its data, is smaller.
-const OVERHEAD_BYTES: usize = 64;
+/// The least that a packet has beside the data of a stream: flags, our connection ID, its number, the head of the frame, and the AEAD tag.
+/// With a larger number, a client could hide data from the estimate in small packets.
+const OVERHEAD_BYTES: usize = 1 + 8 + 1 + 2 + 16;
 /// Places for datagrams that a connection keeps between bursts.
 const IDLE_DATAGRAMS_MAX: usize = 4;
 
@@ -35,7 +36,7 @@ thread_local! {
 
 /// Dropping it closes the connection. If the client misses that, a later packet gets a stateless reset.
 pub(crate) struct Driver {
-    link: Rc<Link>,
+    shared: Rc<SharedSession>,
     port: Rc<QuicPort>,
     /// `None` when the port has forgotten the connection.
     handle: Option<ConnectionHandle>,
@@ -57,10 +58,10 @@ impl Driver {
         limits: Limits,
         state: Rc<ConnectionState>,
     ) -> Self {
-        let (link, now) = (Link::new(quic, limits), Instant::now());
-        port.add(handle, Rc::clone(&link));
+        let (shared, now) = (SharedSession::new(quic, limits), Instant::now());
+        port.add(handle, Rc::clone(&shared));
         Self {
-            link,
+            shared,
             port,
             handle: Some(handle),
             state,
@@ -73,12 +74,12 @@ impl Driver {
         }
     }
 
-    pub(crate) fn link(&self) -> &Rc<Link> {
-        &self.link
+    pub(crate) fn shared(&self) -> &Rc<SharedSession> {
+        &self.shared
     }
 
     pub(crate) fn is_connected(&self) -> bool {
-        self.link.session().is_connected
+        self.shared.session().is_connected
     }
 
     /// Processes the datagrams and the timers that are due. [`Driver::send`] must follow before the task waits.
@@ -86,13 +87,18 @@ impl Driver {
     /// # Errors
     /// If the connection has ended.
     pub(crate) fn receive(&mut self) -> Result<(), Ended> {
-        self.link.driver_waker.take();
-        let (session, now) = (&mut *self.link.session(), Instant::now());
-        let mut datagrams = self.link.datagrams.borrow_mut();
+        self.shared.driver_waker.take();
+        let (session, now) = (&mut *self.shared.session(), Instant::now());
+        let mut datagrams = self.shared.datagrams.borrow_mut();
         let count = datagrams.len().min(RECEIVES_MAX);
+        let mut stream_frames = session.quic.stats().frame_rx.stream;
         for (datagram, bytes) in datagrams.drain(..count) {
             session.quic.handle_event(datagram);
-            session.unread_bytes += bytes.saturating_sub(OVERHEAD_BYTES);
+            let before =
+                std::mem::replace(&mut stream_frames, session.quic.stats().frame_rx.stream);
+            if stream_frames > before {
+                session.unread_bytes += bytes.saturating_sub(OVERHEAD_BYTES);
+            }
             self.heard_at = now;
         }
         if datagrams.is_empty() {
@@ -120,17 +126,19 @@ impl Driver {
 
     /// Sends what quinn has, and makes the next datagram, write or timer wake the task.
     pub(crate) fn send(&mut self, cx: &mut Context<'_>, streams: Option<&Streams>) {
-        let link = Rc::clone(&self.link);
-        let (session, now) = (&mut *link.session(), Instant::now());
+        let shared = Rc::clone(&self.shared);
+        let (session, now) = (&mut *shared.session(), Instant::now());
         let head_limit = session.end_late_heads(now);
         let ping_at = self.ping_if_silent(session, now);
+        session.grant_last_streams();
         let has_more = self.send_datagrams(session, now);
         self.count_held_bytes(session);
         if let Some(streams) = streams {
             if std::mem::take(&mut session.has_delivered) {
+                // An acknowledged response counts as read.
                 streams.wrote();
             }
-            // The send window holds the bodies back, not the socket.
+            // Bodies wait for quinn's send window and never for the socket, so the socket counts as flushed.
             streams.flushed();
         }
         let retry_at = self.blocked.is_some().then(|| now + BLOCKED_PAUSE);
@@ -141,11 +149,11 @@ impl Driver {
             .min()
             .is_some_and(|at| self.wake_at(cx, at, now));
         // A datagram can also have come during a round of several turns, in which nothing wakes the driver.
-        let has_input = !link.datagrams.borrow().is_empty();
+        let has_input = !shared.datagrams.borrow().is_empty() || session.has_deferred_reads();
         if has_more || has_input || is_due || session.ended.is_some() {
             cx.waker().wake_by_ref();
         }
-        link.driver_waker.set(Some(cx.waker().clone()));
+        shared.driver_waker.set(Some(cx.waker().clone()));
     }
 
     /// Returns the time of the next PING.
@@ -188,15 +196,15 @@ impl Driver {
     /// Lets the buffers count for this connection when memory is short.
     fn count_held_bytes(&mut self, session: &mut Session) {
         let (unread_max, unacknowledged_max) = match session.is_busy() {
-            true => (RECEIVE_WINDOW_BYTES, self.send_window_bytes),
-            false => (UNI_STREAMS_MAX * STREAM_WINDOW_BYTES, 0),
+            true => (RECEIVE_WINDOW_BYTES as usize, self.send_window_bytes),
+            false => (session.open_uni_streams() * STREAM_WINDOW_BYTES as usize, 0),
         };
-        session.unread_bytes = session.unread_bytes.min(unread_max as usize);
+        session.unread_bytes = session.unread_bytes.min(unread_max);
         session.unacknowledged_bytes = session
             .unacknowledged_bytes
             .min(unacknowledged_max as usize);
         let queued: usize = self
-            .link
+            .shared
             .datagrams
             .borrow()
             .iter()
@@ -229,8 +237,8 @@ impl Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        let link = Rc::clone(&self.link);
-        let session = &mut *link.session();
+        let shared = Rc::clone(&self.shared);
+        let session = &mut *shared.session();
         session.close(Code::NO_ERROR);
         self.blocked = None;
         self.send_datagrams(session, Instant::now());

@@ -41,7 +41,7 @@ thread_local! {
 }
 
 /// Runs `receive`, which passes packets to one connection. If they complete its ClientHello, `chooser` is called.
-pub(crate) fn choosing<T>(chooser: &Chooser, receive: impl FnOnce() -> T) -> T {
+pub(crate) fn with_chooser<T>(chooser: &Chooser, receive: impl FnOnce() -> T) -> T {
     CHOOSER.set(Some(Rc::clone(chooser)));
     let result = receive();
     CHOOSER.take();

@@ -182,3 +182,67 @@ fn a_client_with_many_malformed_requests_loses_its_connection() {
         .await;
     });
 }
+
+/// Opens a stream, and resets it before it has a head.
+async fn cancel_early(client: &Client) -> Result<(), ConnectionError> {
+    let (mut sending, _receiving) = client.quic.open_bi().await?;
+    let _ = sending.reset(0x10c_u32.into());
+    Ok(())
+}
+
+#[test]
+fn a_cancellation_before_the_head_is_a_reset_and_no_violation() {
+    let site = Site::new();
+    block_on(async {
+        let client = site.connect().await;
+        for _ in 0..300 {
+            cancel_early(&client).await.unwrap();
+            for _ in 0..2 {
+                assert_eq!(client.get("/2").await.unwrap().status(), 200);
+            }
+        }
+        soon(async { while cancel_early(&client).await.is_ok() {} }).await;
+        let failures = api_telemetry::names::CONNECTION_FAILURES;
+        until(|| site.shard.counter(failures, "resets") == 1).await;
+    });
+}
+
+#[test]
+fn the_last_free_stream_serves_requests_while_the_others_stay_open() {
+    let site = Site::with(|config| config.h2_streams_max = 16);
+    block_on(async {
+        let (client, mut held) = (site.connect().await, Vec::new());
+        for _ in 0..15 {
+            held.push(client.begin("POST", "/hold").await.unwrap());
+        }
+        for _ in 0..5 {
+            assert_eq!(client.get("/2").await.unwrap().status(), 200);
+        }
+        let _last = client.begin("POST", "/hold").await.unwrap();
+        let above_limit = tokio::time::timeout(Duration::from_millis(200), client.quic.open_bi());
+        assert!(above_limit.await.is_err());
+    });
+}
+
+#[test]
+fn heads_and_empty_frames_that_take_many_rounds_are_all_read() {
+    let site = Site::new();
+    let value = [b'v'; 5000];
+    // `x-a`, with a length of 127 + 9 + 38 * 128.
+    let field = [&b"\x23x-a\x7f\x89\x26"[..], &value].concat();
+    let section = [&head(POST, b"\x54\x012")[2..], &field].concat();
+    let length = (0x4000 | section.len() as u16).to_be_bytes();
+    let request = [&[1][..], &length, &section].concat();
+    block_on(async {
+        let (client, mut streams) = (site.connect().await, Vec::new());
+        for skipped in [0; 15].into_iter().chain([200_000]) {
+            let body = [&b"\x21\x00".repeat(skipped)[..], b"\x00\x02ab"].concat();
+            let (mut sending, receiving) = open(&client, &[&*request, &body].concat()).await;
+            sending.finish().unwrap();
+            streams.push(receiving);
+        }
+        for receiving in streams {
+            assert!(response(receiving).await.unwrap().ends_with("ab"));
+        }
+    });
+}

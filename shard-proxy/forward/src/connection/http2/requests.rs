@@ -93,7 +93,7 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     }
 
     /// Adds the woken requests to this round.
-    pub(in crate::connection) fn begin_round(&mut self) {
+    pub(in crate::connection) fn collect_woken(&mut self) {
         let mut woken = lock(&self.woken);
         woken.connection = None;
         // For the usual one or none, `append` costs several times as much.

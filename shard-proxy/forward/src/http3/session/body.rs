@@ -10,7 +10,7 @@ use http_body::Frame;
 use quinn_proto::{ReadError, StreamId};
 use shard_proxy_http2::qpack::{self, Refused};
 
-use super::{Link, Session, register, wake};
+use super::{Session, SharedSession, register, wake};
 use crate::http1::BodyError;
 use crate::http2::{Error, Reason};
 use crate::http3::frame::Code;
@@ -56,6 +56,9 @@ impl StreamReader {
                 .parts
                 .next(&mut self.input, session.limits.section_bytes_max)?
             {
+                if let Part::Section(section) = &part {
+                    session.read_budget.spend_on_section(section);
+                }
                 return Ok(Next::Part(part));
             }
             match session.read_chunk(self.id) {
@@ -74,7 +77,7 @@ impl StreamReader {
 
 /// A body that is being received. Its client gets more window when a piece is taken.
 pub(crate) struct ReceivedBody {
-    link: Rc<Link>,
+    shared: Rc<SharedSession>,
     reader: StreamReader,
     /// Bytes that are missing, if the request states its length.
     missing_bytes: Option<u64>,
@@ -84,9 +87,13 @@ pub(crate) struct ReceivedBody {
 }
 
 impl ReceivedBody {
-    pub(super) fn new(link: Rc<Link>, reader: StreamReader, length: Option<u64>) -> Self {
+    pub(super) fn new(
+        shared: Rc<SharedSession>,
+        reader: StreamReader,
+        length: Option<u64>,
+    ) -> Self {
         Self {
-            link,
+            shared,
             reader,
             missing_bytes: length,
             trailers: None,
@@ -99,11 +106,14 @@ impl ReceivedBody {
         &mut self,
         cx: &Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
-        let link = Rc::clone(&self.link);
-        let session = &mut *link.session();
+        let shared = Rc::clone(&self.shared);
+        let session = &mut *shared.session();
         let piece = self.read(session);
-        if !piece.as_ref().is_ok_and(Vec::is_empty) || self.has_ended {
-            link.wake_driver();
+        if !piece.as_ref().is_ok_and(Vec::is_empty)
+            || self.has_ended
+            || session.has_deferred_reads()
+        {
+            shared.wake_driver();
         }
         let piece = piece.map_err(BodyError::broken)?;
         if self.has_ended {
@@ -202,6 +212,6 @@ impl ReceivedBody {
 
 impl Drop for ReceivedBody {
     fn drop(&mut self) {
-        self.mark_ended(&mut self.link.session());
+        self.mark_ended(&mut self.shared.session());
     }
 }

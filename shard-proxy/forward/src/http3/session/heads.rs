@@ -82,7 +82,12 @@ impl Session {
                     self.heads.push(PendingHead { request, ..head });
                     return Ok(());
                 }
-                (Next::Reset | Next::End | Next::Part(Part::Data(_)), _) => {
+                (Next::Reset, _) => {
+                    self.abort(id, Code::REQUEST_INCOMPLETE);
+                    self.early_resets += 1;
+                    return Ok(());
+                }
+                (Next::End | Next::Part(Part::Data(_)), _) => {
                     return self.fail_stream(id, Code::REQUEST_INCOMPLETE);
                 }
             }
@@ -115,7 +120,7 @@ impl Session {
     }
 }
 
-/// The end of a stream can follow its head in a later packet. Other requests wait for it, because many backends refuse a chunked GET.
+/// Whether the request begins before its first data. Any other request waits for its own data or end, because many backends refuse a chunked GET.
 fn expects_body(request: &Request) -> bool {
     let Request {
         parts,

@@ -10,7 +10,7 @@ use quinn_proto::{ReadError, StreamId, WriteError};
 use shard_proxy_http2::qpack;
 use shard_proxy_table::head::response;
 
-use super::{Link, Session, register, wake};
+use super::{Session, SharedSession, register, wake};
 use crate::buffers::SMALL_BYTES_MAX;
 use crate::http2::{Reason, SendHalf};
 use crate::http3::frame::{self, Code};
@@ -24,7 +24,7 @@ const FRAME_HEAD_BYTES: usize = 5;
 
 /// The sending half of a stream. Dropping it before the end of its response resets the stream.
 pub(crate) struct Sender {
-    link: Rc<Link>,
+    shared: Rc<SharedSession>,
     id: StreamId,
     /// Frames that quinn has not taken. Bound: the heads, one piece of the body and the trailers.
     outbox: RefCell<Vec<Bytes>>,
@@ -47,9 +47,9 @@ enum State {
 }
 
 impl Sender {
-    pub(super) fn new(link: Rc<Link>, id: StreamId) -> Self {
+    pub(super) fn new(shared: Rc<SharedSession>, id: StreamId) -> Self {
         Self {
-            link,
+            shared,
             id,
             outbox: RefCell::default(),
             state: Cell::new(State::Open),
@@ -63,7 +63,7 @@ impl Sender {
             if is_last {
                 self.state.set(State::Ending);
             }
-            self.flush(&mut self.link.session());
+            self.flush(&mut self.shared.session());
         }
     }
 
@@ -76,12 +76,12 @@ impl Sender {
                     outbox.drain(..written.chunks);
                     session.unacknowledged_bytes += written.bytes;
                     session.written_bytes += written.bytes as u64;
-                    let turn = session.written_bytes;
+                    let offset = session.written_bytes;
                     session
                         .requests
                         .entry(self.id)
-                        .and_modify(|waiting| waiting.turn = turn);
-                    self.link.wake_driver();
+                        .and_modify(|waiting| waiting.last_write_offset = offset);
+                    self.shared.wake_driver();
                 }
                 Err(WriteError::Blocked) => return,
                 Err(WriteError::Stopped(_) | WriteError::ClosedStream) => {
@@ -99,13 +99,13 @@ impl Sender {
                 .and_modify(|waiting| waiting.is_answered = true);
             self.state
                 .set(finished.map_or(State::Lost, |()| State::Ended));
-            self.link.wake_driver();
+            self.shared.wake_driver();
         }
     }
 
     /// Continues to send, and returns the state. The task is woken by each change of the stream.
     fn poll_state(&self, cx: &Context<'_>) -> State {
-        let session = &mut *self.link.session();
+        let session = &mut *self.shared.session();
         let mut has_failed = session.ended.is_some();
         if let Some(waiting) = session.requests.get_mut(&self.id) {
             register(&mut waiting.writer, cx);
@@ -136,8 +136,8 @@ impl SendHalf for Sender {
             Reason::HTTP_1_1_REQUIRED => Code::VERSION_FALLBACK,
             _ => Code::INTERNAL_ERROR,
         };
-        self.link.session().abort(self.id, code);
-        self.link.wake_driver();
+        self.shared.session().abort(self.id, code);
+        self.shared.wake_driver();
     }
 
     fn poll_failure(&self, cx: &Context<'_>) -> Poll<()> {
@@ -155,7 +155,7 @@ impl SendHalf for Sender {
         if self.poll_state(cx) != State::Ended || self.has_received_all() {
             return Poll::Ready(());
         }
-        let session = &mut *self.link.session();
+        let session = &mut *self.shared.session();
         let request = session.requests.get_mut(&self.id);
         if let Some(request) = request.filter(|request| !request.is_receiving) {
             register(&mut request.reader, cx);
@@ -164,7 +164,7 @@ impl SendHalf for Sender {
     }
 
     fn has_received_all(&self) -> bool {
-        let session = &mut *self.link.session();
+        let session = &mut *self.shared.session();
         if session.ended.is_some() {
             return true;
         }
@@ -175,7 +175,7 @@ impl SendHalf for Sender {
         // The shard discards the rest of the request, so that the client gets the window to end it.
         loop {
             match session.read_chunk(self.id) {
-                Ok(Some(_)) => self.link.wake_driver(),
+                Ok(Some(_)) => self.shared.wake_driver(),
                 end => return end != Err(ReadError::Blocked),
             }
         }
@@ -190,7 +190,7 @@ impl SendHalf for Sender {
     }
 
     fn has_waited_for_others(&self) -> bool {
-        let session = &mut *self.link.session();
+        let session = &mut *self.shared.session();
         let written = session.written_bytes;
         let waiting = session.requests.get_mut(&self.id);
         let has_waited = written >= self.progress_mark.get() + PROGRESS_BYTES
@@ -232,7 +232,7 @@ impl SendHalf for Sender {
 
 impl Drop for Sender {
     fn drop(&mut self) {
-        let session = &mut *self.link.session();
+        let session = &mut *self.shared.session();
         if self.state.get() == State::Ended {
             // The response does not depend on the rest of the request (RFC 9114 section 4.1).
             session.stop_receiving(self.id, Code::NO_ERROR);
@@ -242,7 +242,7 @@ impl Drop for Sender {
         if let Some(mut waiting) = session.requests.remove(&self.id) {
             wake(&mut waiting.reader);
         }
-        self.link.wake_driver();
+        self.shared.wake_driver();
     }
 }
 
