@@ -71,7 +71,7 @@ pub(crate) struct Worker {
     pub(crate) mirror_bytes: Arc<Quota>,
     /// Memory of calls of authorizers and processors, bytes. Slow uploads cannot use it up.
     pub(crate) authorizer_bytes: Arc<Quota>,
-    /// Memory of buffered bodies, bytes.
+    /// Memory of buffered bodies, and of the streams of processors that wait for a response, bytes.
     pub(crate) buffered_bytes: Arc<Quota>,
     /// Memory for the windows of HTTP/2 streams above their first size, bytes.
     pub(crate) window_bytes: Arc<Quota>,

@@ -9,7 +9,7 @@ use prost::Message;
 use crate::header_change::{Action, HeaderChange};
 
 /// Entries of each list in a response.
-const ENTRIES_MAX: usize = 100;
+pub(crate) const ENTRIES_MAX: usize = 100;
 /// The flag for compression, and the length of a gRPC message.
 pub(crate) const PREFIX_BYTES: usize = 5;
 

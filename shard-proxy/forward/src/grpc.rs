@@ -5,8 +5,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use shard_proxy_table::head::Headers;
+use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
+use shard_proxy_table::head::{Headers, Response};
 
 use crate::cause::Cause;
 use crate::http2::Reason;
@@ -14,6 +16,10 @@ use crate::http2::Reason;
 static GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 static GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
 static GRPC_TIMEOUT: HeaderName = HeaderName::from_static("grpc-timeout");
+
+const ESCAPED_IN_MESSAGE: &AsciiSet = &CONTROLS.add(b'%');
+/// The part of a body that becomes a message. Many clients accept only 8 KiB of metadata, and the encoding can triple it.
+const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// The status of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,10 +115,19 @@ pub(crate) fn set_http_status(headers: &mut Headers, status: StatusCode) {
     );
 }
 
-/// Sets the status and the message of a call that a processor has answered. Without a `code`, its HTTP status decides.
-pub(crate) fn set_status_of_reply(headers: &mut Headers, status: StatusCode, code: Option<u8>) {
-    set_status(headers, Cause::ProcessorAnswered);
-    let code = code.unwrap_or(Code::of_http(status) as u8);
+/// Sets the status and the message of a call that a processor has answered, as Envoy does. The status is `code`, the header, or that of
+/// the HTTP status. The message is the body, the header, or our text.
+pub(crate) fn set_status_of_reply(reply: &mut Response<Bytes>, code: Option<u8>) {
+    let code = code.or_else(|| status(reply.headers()));
+    let code = code.unwrap_or(Code::of_http(reply.status()) as u8);
+    let body = &reply.body()[..reply.body().len().min(MESSAGE_BYTES_MAX)];
+    let message = percent_encode(body, ESCAPED_IN_MESSAGE).to_string();
+    let headers = reply.headers_mut();
+    match HeaderValue::try_from(message.trim()) {
+        Ok(message) if !message.is_empty() => headers.insert(&GRPC_MESSAGE, message),
+        _ if headers.contains_key(&GRPC_MESSAGE) => {}
+        _ => set_status(headers, Cause::ProcessorAnswered),
+    }
     headers.insert(&GRPC_STATUS, HeaderValue::from(u16::from(code)));
 }
 

@@ -21,7 +21,7 @@ use http::StatusCode;
 use shard_proxy_table::step::Processor;
 
 use self::answer::Inbox;
-pub(crate) use self::answer::{Answer, Failure, Immediate, Phase, fuzz};
+pub(crate) use self::answer::{Answer, Failure, Immediate, MessageKind, Mutation, fuzz};
 pub(crate) use self::encode::{RequestContext, request_body, request_head, response_head};
 use crate::cause::Cause;
 use crate::grpc;
@@ -50,10 +50,12 @@ pub(crate) struct Stream {
 pub(crate) struct AwaitingResponse {
     pub(crate) processor: Arc<Processor<BackendHandle>>,
     pub(crate) stream: Stream,
-    /// That of the whole request.
+    /// The memory of the waiting stream.
+    pub(crate) parked: QuotaPart,
+    /// The deadline of the whole request (`timeouts.request`).
     pub(crate) deadline: Option<Instant>,
-    /// The previous processor, which gets the response next.
-    pub(crate) earlier: Option<Box<Self>>,
+    /// The processor that gets the response next. It got the request before this one.
+    pub(crate) next: Option<Box<Self>>,
 }
 
 impl Stream {
@@ -78,7 +80,7 @@ impl Stream {
     /// Sends the pieces of one message, and waits for the answer.
     pub(crate) async fn ask(
         &mut self,
-        phase: Phase,
+        kind: MessageKind,
         message: impl IntoIterator<Item = Bytes>,
         timeout_ms: u32,
     ) -> Result<Answer, Failure> {
@@ -86,14 +88,14 @@ impl Stream {
             .into_iter()
             .for_each(|piece| self.outbox.push(piece));
         let limit = Duration::from_millis(timeout_ms.into());
-        let answer = tokio::time::timeout(limit, self.answer(phase)).await;
+        let answer = tokio::time::timeout(limit, self.next_answer(kind)).await;
         answer.unwrap_or(Err(Failure::Call(Cause::UpstreamTimeout)))
     }
 
     /// Waits for the answer to a message that was sent already.
-    pub(crate) async fn answer(&mut self, phase: Phase) -> Result<Answer, Failure> {
+    pub(crate) async fn next_answer(&mut self, kind: MessageKind) -> Result<Answer, Failure> {
         loop {
-            if let Some(answer) = self.inbox.take_answer(phase)? {
+            if let Some(answer) = self.inbox.take_answer(kind)? {
                 return Ok(answer);
             }
             let Some(frame) = poll_fn(|cx| self.body.poll_frame(cx)).await else {
@@ -106,6 +108,12 @@ impl Stream {
                 Err(frame) => self.status = frame.trailers_ref().and_then(grpc::status_of_trailers),
             }
         }
+    }
+
+    /// Returns the memory of the messages so far to its quota. Returns the number of bytes that the stream still holds.
+    pub(crate) fn release_memory(&mut self) -> usize {
+        self.memory.shrink_to(0);
+        self.inbox.shrink()
     }
 
     /// Ends the call after its last answer. An earlier end could make an asynchronous processor close the stream without a verdict.

@@ -9,7 +9,7 @@ use shard_proxy_table::head::{Headers, Response};
 use super::messages::{CommonResponse, HeaderMutation, ImmediateResponse, ProcessingResponse};
 use crate::authorizer_changes::{HEAD_BYTES_MAX, HEADER_LINES_MAX, is_changeable};
 use crate::cause::Cause;
-use crate::envoy::{PREFIX_BYTES, header_changes, limited};
+use crate::envoy::{ENTRIES_MAX, PREFIX_BYTES, header_changes, limited};
 use crate::grpc::Code;
 use crate::header_change::{Action, HeaderChange};
 use crate::headers::{remove_with_aliases, sanitize_response};
@@ -20,7 +20,7 @@ const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
 /// The message for which the shard expects an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum MessageKind {
     RequestHead,
     RequestBody,
     ResponseHead,
@@ -98,6 +98,7 @@ impl Failure {
 pub(super) struct Inbox {
     bytes: BytesMut,
     has_asked_for_time: bool,
+    has_asked_for_mode: bool,
 }
 
 impl Inbox {
@@ -105,21 +106,30 @@ impl Inbox {
         self.bytes.extend_from_slice(data);
     }
 
-    /// `None` until a whole answer has arrived.
-    pub(super) fn take_answer(&mut self, phase: Phase) -> Result<Option<Answer>, Failure> {
+    /// `None` until a whole answer has arrived. The settings of the policy stay, as in Envoy by default, so requests to change them are skipped.
+    pub(super) fn take_answer(&mut self, kind: MessageKind) -> Result<Option<Answer>, Failure> {
         while let Some(message) = self.take_message()? {
-            let asks_for_time = message.override_message_timeout.is_some();
-            match (
-                asks_for_time,
-                std::mem::replace(&mut self.has_asked_for_time, asks_for_time),
-            ) {
-                (false, _) => return answer(message, phase).map(Some),
-                // The limit of the policy stays, as in Envoy by default.
-                (true, false) => {}
-                (true, true) => return Err(Failure::Invalid("it has asked for more time twice")),
+            let has_asked = if message.override_message_timeout.is_some() {
+                &mut self.has_asked_for_time
+            } else if message.mode_override.is_some() && !is_answer(&message) {
+                &mut self.has_asked_for_mode
+            } else {
+                (self.has_asked_for_time, self.has_asked_for_mode) = (false, false);
+                return parse_answer(message, kind).map(Some);
+            };
+            if std::mem::replace(has_asked, true) {
+                return Err(Failure::Invalid(
+                    "it has asked twice for more time or for another mode",
+                ));
             }
         }
         Ok(None)
+    }
+
+    /// Frees the memory of the decoded answers. Returns the number of bytes that remain.
+    pub(super) fn shrink(&mut self) -> usize {
+        self.bytes = BytesMut::from(&self.bytes[..]);
+        self.bytes.len()
     }
 
     /// The stream has ended with this status. By the protocol, a regular end lets the request continue.
@@ -160,30 +170,38 @@ impl Inbox {
     }
 }
 
-fn answer(message: ProcessingResponse, phase: Phase) -> Result<Answer, Failure> {
+fn is_answer(message: &ProcessingResponse) -> bool {
+    message.request_headers.is_some()
+        || message.request_body.is_some()
+        || message.response_headers.is_some()
+        || message.immediate_response.is_some()
+        || message.streamed_immediate_response.is_some()
+}
+
+fn parse_answer(message: ProcessingResponse, kind: MessageKind) -> Result<Answer, Failure> {
     const CONTINUE: i32 = 0;
     const CONTINUE_AND_REPLACE: i32 = 1;
     if let Some(immediate) = message.immediate_response {
-        return Ok(Answer::Immediate(Box::new(reply(immediate))));
+        return Ok(Answer::Immediate(Box::new(parse_immediate(immediate))));
     }
     if message.streamed_immediate_response.is_some() {
         return Err(Failure::Unsupported(
             "it streams a response; use immediate_response",
         ));
     }
-    let of_phase = match phase {
-        Phase::RequestHead => message.request_headers,
-        Phase::RequestBody => message.request_body,
-        Phase::ResponseHead => message.response_headers,
+    let of_kind = match kind {
+        MessageKind::RequestHead => message.request_headers,
+        MessageKind::RequestBody => message.request_body,
+        MessageKind::ResponseHead => message.response_headers,
     };
-    let of_phase = of_phase.ok_or(Failure::Invalid(
+    let of_kind = of_kind.ok_or(Failure::Invalid(
         "an answer does not match the type of the message",
     ))?;
     let CommonResponse {
         status,
         header_mutation,
         body_mutation,
-    } = of_phase.response.unwrap_or_default();
+    } = of_kind.response.unwrap_or_default();
     let is_last = match status {
         CONTINUE => false,
         CONTINUE_AND_REPLACE => true,
@@ -193,7 +211,7 @@ fn answer(message: ProcessingResponse, phase: Phase) -> Result<Answer, Failure> 
         mutation.body.is_some() || mutation.clear_body || mutation.streamed_response.is_some()
     });
     // The processor may have removed something harmful, so the original must not pass as if it had been changed.
-    if changes_body && (is_last || phase == Phase::RequestBody) {
+    if changes_body && (is_last || kind == MessageKind::RequestBody) {
         return Err(Failure::Unsupported(
             "it changes the body; processors can change only headers",
         ));
@@ -203,7 +221,7 @@ fn answer(message: ProcessingResponse, phase: Phase) -> Result<Answer, Failure> 
 }
 
 /// It never fails, because `onFailure: Allow` would then pass a request that the processor has refused.
-fn reply(immediate: ImmediateResponse) -> Immediate {
+fn parse_immediate(immediate: ImmediateResponse) -> Immediate {
     let status = immediate.status.map(|status| status.code);
     let status = status
         .filter(|code| (200..600).contains(code))
@@ -214,12 +232,19 @@ fn reply(immediate: ImmediateResponse) -> Immediate {
         false => Bytes::new(),
     };
     let mut headers = Headers::new();
-    if !body.is_empty() {
+    let mut options = immediate.headers.unwrap_or_default().set_headers;
+    options.truncate(ENTRIES_MAX);
+    // Each on its own, so that one invalid header does not take `Location` or `WWW-Authenticate` with it.
+    let changes = options.chunks(1);
+    let changes = changes.filter_map(|option| header_changes(option, Action::Replace));
+    let mutation = Mutation {
+        changes: changes.flatten().collect(),
+        ..Mutation::default()
+    };
+    // One message cannot exceed the limits of a head.
+    let _ = mutation.apply(&mut headers, |_| false);
+    if !body.is_empty() && !headers.contains_key(CONTENT_TYPE) {
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
-    }
-    if let Some(Ok(mutation)) = immediate.headers.map(Mutation::read) {
-        // One message cannot exceed the limits of a head.
-        let _ = mutation.apply(&mut headers, |_| false);
     }
     sanitize_response(status, &mut headers);
     let mut response = Response::new(body);
@@ -257,8 +282,12 @@ impl Mutation {
             pseudo_headers.push((name.to_owned(), header.bytes().to_vec()));
             false
         });
-        let changes = header_changes(&set_headers, Action::Replace)
-            .ok_or(Failure::Invalid("an answer has an invalid header"))?;
+        let changes = header_changes(&set_headers, Action::Replace);
+        // `onFailure: Allow` must not pass the old path because of a mistake beside the new one.
+        let changes = changes.ok_or(match pseudo_headers.is_empty() {
+            true => Failure::Invalid("an answer has an invalid header"),
+            false => Failure::Unsupported("an answer with pseudo-headers has an invalid header"),
+        })?;
         Ok(Self {
             removed,
             changes,
@@ -305,11 +334,15 @@ pub(crate) fn fuzz(bytes: &[u8]) {
     };
     let run = |size: usize| {
         let (mut inbox, mut results) = (Inbox::default(), Vec::new());
-        let phases = [Phase::RequestHead, Phase::RequestBody, Phase::ResponseHead];
+        let kinds = [
+            MessageKind::RequestHead,
+            MessageKind::RequestBody,
+            MessageKind::ResponseHead,
+        ];
         let mut pieces = stream.chunks(size.max(1));
-        while let Some(phase) = phases.get(results.len()) {
+        while let Some(kind) = kinds.get(results.len()) {
             let mut headers = Headers::new();
-            match inbox.take_answer(*phase) {
+            match inbox.take_answer(*kind) {
                 Ok(None) => match pieces.next() {
                     Some(piece) => inbox.push(piece),
                     None => break,

@@ -84,6 +84,8 @@ pub(super) struct ProcessingResponse {
     pub(super) request_body: Option<PhaseResponse>,
     #[prost(message, optional, tag = "7")]
     pub(super) immediate_response: Option<ImmediateResponse>,
+    #[prost(message, optional, tag = "9")]
+    pub(super) mode_override: Option<()>,
     #[prost(message, optional, tag = "10")]
     pub(super) override_message_timeout: Option<()>,
     #[prost(message, optional, tag = "11")]

@@ -1,7 +1,7 @@
 //! What the result of a processor means for its request, and the processing of the response.
 
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api_snapshot::config::ProcessorMode;
 use http::StatusCode;
@@ -15,8 +15,9 @@ use crate::http1::has_body;
 use crate::log::policy_name;
 use crate::policy_events::Event;
 use crate::processor::{
-    Answer, AwaitingResponse, Failure, Immediate, Phase, Stream, response_head,
+    Answer, AwaitingResponse, Failure, Immediate, MessageKind, Stream, response_head,
 };
+use crate::quota::QuotaPart;
 use crate::record::RequestRecord;
 use crate::response_body::ResponseBody;
 use crate::upstream::BackendHandle;
@@ -25,14 +26,32 @@ use crate::{grpc, respond};
 /// Time between two log lines of a worker.
 const LOG_PAUSE: Duration = Duration::from_secs(1);
 
-/// How the work of a processor on a request or a response has ended. `None`: the message can pass.
-pub(super) type Outcome = Result<Option<Box<Immediate>>, Failure>;
+/// What a processor has decided about a request or a response.
+pub(super) enum Decision {
+    Continue,
+    Respond(Box<Immediate>),
+}
+
+/// Takes one of the places for calls that wait for a processor.
+pub(super) fn take_place(
+    connection: &Connection,
+    processor: &Processor<BackendHandle>,
+) -> Result<QuotaPart, Failure> {
+    let backend = processor.backend.as_ref();
+    let backend = backend.ok_or(Failure::Call(Cause::InvalidBackend))?;
+    let place = backend.processor_permit(&connection.queue.tenant.label);
+    place.ok_or_else(|| {
+        let events = &connection.worker.policies.events;
+        events.count(Event::ProcessorBusy);
+        Failure::Busy
+    })
+}
 
 /// Applies `mode` and `onFailure`, and logs what they hide. Returns the response that the client gets because of the processor, if any.
 pub(super) fn apply_outcome(
     record: &RequestRecord,
     processor: &Processor<BackendHandle>,
-    outcome: Outcome,
+    outcome: Result<Decision, Failure>,
 ) -> Option<(Response<ResponseBody>, Cause)> {
     let (spec, connection) = (&processor.spec, &*record.connection);
     let Connection {
@@ -41,21 +60,21 @@ pub(super) fn apply_outcome(
         guest,
         ..
     } = connection;
-    if let Ok(Some(_)) = &outcome {
+    if let Ok(Decision::Respond(_)) = &outcome {
         gateway.count(guest.as_deref(), |traffic| {
             traffic.processor_refusals[usize::from(!spec.is_enforced())].fetch_add(1, Relaxed);
         });
     }
-    match outcome.transpose()? {
-        Ok(reply) if spec.is_enforced() => {
-            let mut response = reply.response.map(ResponseBody::full);
+    match outcome {
+        Ok(Decision::Continue) => None,
+        Ok(Decision::Respond(mut reply)) if spec.is_enforced() => {
             if record.is_grpc {
-                let status = response.status();
-                grpc::set_status_of_reply(response.headers_mut(), status, reply.grpc_status);
+                grpc::set_status_of_reply(&mut reply.response, reply.grpc_status);
             }
+            let response = reply.response.map(ResponseBody::full);
             Some((response, Cause::ProcessorAnswered))
         }
-        Ok(reply) => {
+        Ok(Decision::Respond(reply)) => {
             if worker.observed_logged.permits(LOG_PAUSE) {
                 let status = reply.response.status().as_u16();
                 let route = record.rule.as_ref().map(|rule| rule.route.to_string());
@@ -101,11 +120,14 @@ pub(super) async fn process_response(
         let AwaitingResponse {
             processor,
             stream,
+            parked: _parked,
             deadline,
-            earlier,
+            next,
         } = *waiting;
-        record.processors = earlier;
-        let asking = ask(stream, &processor, response);
+        record.processors = next;
+        // The shard's own 504 comes after the deadline. Only the `timeout` of the processor limits the answer to it.
+        let deadline = deadline.filter(|at| record.cause.is_none() || *at > Instant::now());
+        let asking = ask(stream, &record.connection, &processor, response);
         let outcome = match deadline {
             Some(deadline) => tokio::time::timeout_at(deadline.into(), asking).await.ok(),
             None => Some(asking.await),
@@ -126,24 +148,26 @@ pub(super) async fn process_response(
 
 async fn ask(
     mut stream: Stream,
+    connection: &Connection,
     processor: &Processor<BackendHandle>,
     response: &mut Response<ResponseBody>,
-) -> Outcome {
+) -> Result<Decision, Failure> {
+    let _place = take_place(connection, processor)?;
     let (spec, status) = (&processor.spec, response.status());
     let message = response_head(status, response.headers(), !response.body().is_end_stream());
     let answer = stream
-        .ask(Phase::ResponseHead, [message], spec.timeout_ms)
+        .ask(MessageKind::ResponseHead, [message], spec.timeout_ms)
         .await?;
     stream.close();
     match answer {
-        Answer::Immediate(reply) => return Ok(Some(reply)),
+        Answer::Immediate(reply) => return Ok(Decision::Respond(reply)),
         Answer::Continue { mutation, .. } if spec.is_enforced() => {
             *response.status_mut() = new_status(status, &mutation.pseudo_headers)?;
             mutation.apply(response.headers_mut(), |_| false)?;
         }
         Answer::Continue { .. } => {}
     }
-    Ok(None)
+    Ok(Decision::Continue)
 }
 
 /// A status without a body cannot replace one with a body, or the reverse: the framing would no longer fit.

@@ -8,8 +8,9 @@ use api_snapshot::config::ProcessorMode::{FailsClosed, FailsOpen, Observes};
 use api_snapshot::config::{
     BackendTarget, GatewayEntry, GatewayEntryKey, NameValue, PolicyField, Processor,
 };
-use api_snapshot::facts::BackendProtocol::H2c;
+use api_snapshot::facts::BackendProtocol::{H2c, Http1};
 use api_telemetry::names;
+use shard_proxy_forward::MemoryLimit;
 
 use crate::processor::{Act, Question, Server, field, message, processor, reply, set};
 use crate::site::{
@@ -103,6 +104,11 @@ fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
         ("more time, twice", Act::Send(more_time.repeat(2)), true),
         ("an invalid header", head(&set(&[("a b", "c")])), true),
         ("another path", head(&set(&[(":path", "/other")])), false),
+        (
+            "another path beside an invalid header",
+            head(&set(&[(":path", "/other"), ("a", "\n")])),
+            false,
+        ),
         ("another host", head(&set(&[("host", "b.test")])), false),
         ("another body", head(&replaced_body), false),
         ("a streamed response", message(&field(11, &[])), false),
@@ -124,7 +130,7 @@ fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
             assert_eq!(site.get("/", &[]).status(), expected, "{name}, {mode:?}");
         }
     }
-    assert_eq!(site.backend.seen().len(), 10 + 17);
+    assert_eq!(site.backend.seen().len(), 10 + 18);
 }
 
 #[test]
@@ -141,6 +147,36 @@ fn a_refusal_with_mistakes_still_refuses() {
         assert_eq!((response.status(), response.body_text()), (expected, ""));
     }
     assert!(site.backend.seen().is_empty());
+}
+
+#[test]
+fn a_refusal_keeps_its_valid_headers_and_its_own_type() {
+    const APPEND: [u8; 4] = [2 << 3 | 2, 2, 1 << 3, 1];
+    let site = Site::new([processors([processor("p", |_| {})])]);
+    let json = [field(1, b"content-type"), field(3, b"application/json")].concat();
+    let json = field(2, &field(1, &[&field(1, &json)[..], &APPEND].concat()));
+    let headers = set(&[("a b", "c"), ("location", "/login")]);
+    let act = reply(302, &[headers, json, field(3, b"{}")].concat());
+    let _server = Server::start(&site, "p", move |_| act.clone());
+    let response = site.get("/", &[]);
+    assert_eq!(response.header("location"), Some("/login"));
+    assert_eq!(response.header("content-type"), Some("application/json"));
+    assert!(!response.head.contains("text/plain"), "{}", response.head);
+}
+
+#[test]
+fn a_request_for_another_mode_has_no_effect_alone_or_beside_an_answer() {
+    let site = Site::new([processors([processor("p", |one| one.mode = FailsOpen)])]);
+    let bytes = |act| match act {
+        Act::Send(bytes) => bytes,
+        _ => unreachable!(),
+    };
+    let alone = [bytes(message(&field(9, &[]))), bytes(reply(403, &[]))].concat();
+    let beside = message(&[field(9, &[]), field(7, &[])].concat());
+    for act in [Act::Send(alone), beside] {
+        let _server = Server::start(&site, "p", move |_| act.clone());
+        assert_eq!(site.get("/", &[]).status(), 403);
+    }
 }
 
 #[test]
@@ -373,12 +409,71 @@ fn the_time_limit_of_a_request_covers_the_answer_to_its_response() {
 }
 
 #[test]
+fn a_processor_gets_the_504_of_a_slow_backend_and_is_not_blamed_for_it() {
+    let site = Site::new([]);
+    let mut rule = to_backend("/");
+    rule.timeouts.request_ms = Some(1000);
+    let one = processor("p", |one| one.gets_response_headers = true);
+    site.serve(vec![rule], [on_gateway([processors([one])])]);
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    site.shard
+        .backend("a", Http1, &[silent.local_addr().unwrap()]);
+    let _server = Server::start(&site, "p", |question| {
+        question.proceed(&set(&[("x-seen", "1")]))
+    });
+    let response = site.get("/", &[]);
+    assert_eq!(
+        (response.status(), response.header("x-seen")),
+        (504, Some("1"))
+    );
+    let batch = wait_for(|| site.shard.plane.usage().requests);
+    assert_eq!(batch.responses[0].counts[0].samples[0].policy, None);
+}
+
+#[test]
+fn requests_that_wait_for_their_response_leave_the_memory_of_calls_free() {
+    // A namespace has 512 KiB for calls.
+    let site = Site::configured([], |config| {
+        config.workers = 1;
+        config.memory = Some(MemoryLimit {
+            max_bytes: 16 << 20,
+            used_bytes: || 0,
+            socket_bytes: || 0,
+            queued_bytes: |_| 0,
+            discard_on_close: |_, _| {},
+            release: || {},
+        });
+    });
+    let one = processor("p", |one| one.gets_response_headers = true);
+    site.set_policies([on_gateway([processors([one])])]);
+    let _server = Server::start(&site, "p", |question| question.proceed(&[]));
+    let padding = "x".repeat(30_000);
+    let headers = [("content-length", "1"), ("x-padding", &padding)];
+    let slow = Vec::from_iter((0..20).map(|_| {
+        let upload = site.send("POST", "/", &headers, "");
+        assert_eq!(site.get("/", &headers[1..]).status(), 200);
+        upload
+    }));
+    for mut upload in slow {
+        upload.write_all(b"a").unwrap();
+        assert_eq!(Message::read(&mut upload).status(), 200);
+    }
+}
+
+#[test]
 fn a_grpc_client_gets_the_status_of_the_processor() {
     let site = Site::new([processors([processor("p", |_| {})])]);
-    for (act, expected) in [
-        (reply(403, &[]), "7"),
-        (reply(200, &field(4, &[1 << 3, 9])), "9"),
-        (Act::End("13"), "14"),
+    let in_headers = set(&[("grpc-status", "16"), ("grpc-message", "log in")]);
+    for (act, expected, text) in [
+        (reply(403, &[]), "7", "a processor has answered"),
+        (reply(200, &field(4, &[1 << 3, 9])), "9", "a processor"),
+        (reply(200, &in_headers), "16", "log in"),
+        (
+            reply(403, &field(3, b"100%\r\nsure")),
+            "7",
+            "100%25%0D%0Asure",
+        ),
+        (Act::End("13"), "14", "processor"),
     ] {
         let _server = Server::start(&site, "p", move |_| act.clone());
         let response = block_on(async {
@@ -392,6 +487,8 @@ fn a_grpc_client_gets_the_status_of_the_processor() {
         });
         assert_eq!(response.status, 200);
         assert_eq!(response.headers["grpc-status"], expected);
+        let message = response.headers["grpc-message"].to_str().unwrap();
+        assert!(message.contains(text), "{message}");
     }
 }
 
@@ -444,8 +541,19 @@ fn calls_end_regularly_and_share_one_connection() {
 
 #[test]
 fn a_tenant_gets_half_of_the_calls_of_a_stalled_processor_and_other_routes_go_on() {
+    check_limit_of_calls(|question| question.head.is_some());
+}
+
+#[test]
+fn calls_for_responses_count_for_the_limit_too() {
+    check_limit_of_calls(|question| question.response.is_some());
+}
+
+fn check_limit_of_calls(stalls: fn(&Question) -> bool) {
     let site = Site::configured([], |config| config.workers = 1);
-    let stalled = processors([processor("p", |one| one.mode = FailsOpen)]);
+    let stalled = processors([processor("p", |one| {
+        (one.mode, one.gets_response_headers) = (FailsOpen, true);
+    })]);
     let rules = vec![to_backend("/stalled"), to_backend("/")];
     site.serve(
         rules,
@@ -454,7 +562,10 @@ fn a_tenant_gets_half_of_the_calls_of_a_stalled_processor_and_other_routes_go_on
             on_rule(1, [processors([processor("quick", |_| {})])]),
         ],
     );
-    let server = Server::start(&site, "p", |_| Act::Stall);
+    let server = Server::start(&site, "p", move |question| match stalls(question) {
+        true => Act::Stall,
+        false => question.proceed(&[]),
+    });
     let _quick = Server::start(&site, "quick", |question| question.proceed(&[]));
     block_on(async {
         let mut waiting = Vec::new();
@@ -470,7 +581,8 @@ fn a_tenant_gets_half_of_the_calls_of_a_stalled_processor_and_other_routes_go_on
         }
         let calls = std::cell::Cell::new(0);
         crate::support::until(|| {
-            calls.update(|calls| calls + server.take_questions().len());
+            calls
+                .update(|calls| calls + server.take_questions().into_iter().filter(stalls).count());
             calls.get() == 512
         })
         .await;

@@ -15,19 +15,18 @@ use crate::cause::Cause;
 use crate::envoy::call_head;
 use crate::headers::{CDN_LOOP, is_alias, join_cookies};
 use crate::http1::Length;
-use crate::policy_events::Event;
 use crate::processor::{
-    Answer, AwaitingResponse, Failure, METHOD, Phase, RequestContext, Stream, request_body,
-    request_head,
+    Answer, AwaitingResponse, Failure, METHOD, MessageKind, Mutation, RequestContext, Stream,
+    request_body, request_head,
 };
 use crate::request::call::{CALL_BYTES, Call};
-use crate::request::process::{Outcome, apply_outcome};
+use crate::request::process::{Decision, apply_outcome, take_place};
 use crate::request::send::hash;
 use crate::request_body::{Outbox, RequestBody};
 use crate::upstream::BackendHandle;
 
 /// The bytes of a body that a processor gets.
-struct SentBody {
+struct BodyToSend {
     bytes: Bytes,
     is_whole: bool,
 }
@@ -48,7 +47,7 @@ impl Passage<'_> {
             }
         }
         let outcome = match self
-            .receive(
+            .buffer_for_processor(
                 processor.body(chain.route(), self.record.is_grpc),
                 chain.namespace,
             )
@@ -64,11 +63,11 @@ impl Passage<'_> {
         }
     }
 
-    async fn receive(
+    async fn buffer_for_processor(
         &mut self,
         wanted: Option<ProcessedBody>,
         namespace: &str,
-    ) -> Result<Option<SentBody>, Cause> {
+    ) -> Result<Option<BodyToSend>, Cause> {
         let bytes = match wanted {
             None => return Ok(None),
             Some(ProcessedBody::Whole(max)) => self.buffer_body(max.into(), namespace).await?,
@@ -76,7 +75,7 @@ impl Passage<'_> {
         };
         // An earlier step can have received more.
         let length = wanted.map_or(0, |body| bytes.len().min(body.bytes_max() as usize));
-        Ok(Some(SentBody {
+        Ok(Some(BodyToSend {
             is_whole: self.body.is_fully_buffered() && length == bytes.len(),
             bytes: bytes.slice(..length),
         }))
@@ -86,19 +85,12 @@ impl Passage<'_> {
         &mut self,
         processor: &Arc<Processor<BackendHandle>>,
         chain: Chain<'_>,
-        body: Option<SentBody>,
-    ) -> Outcome {
+        body: Option<BodyToSend>,
+    ) -> Result<Decision, Failure> {
         let (spec, connection) = (&processor.spec, self.connection);
         let backend = processor.backend.as_ref();
         let backend = backend.ok_or(Failure::Call(Cause::InvalidBackend))?;
-        let Some(_place) = backend.processor_permit(&connection.queue.tenant.label) else {
-            connection
-                .worker
-                .policies
-                .events
-                .count(Event::ProcessorBusy);
-            return Err(Failure::Busy);
-        };
+        let _place = take_place(connection, processor)?;
         let has_body = match &body {
             Some(body) => !body.bytes.is_empty(),
             None => self.body.length() != Length::Known(0),
@@ -116,49 +108,77 @@ impl Passage<'_> {
         let head = request_head(&pseudo_headers, &self.parts.headers, has_body, &context);
         let (mut stream, mut answer) = self.open(processor, backend, chain.namespace, head).await?;
         let mut body = body.filter(|_| has_body);
+        // It runs for the answer to the head, and once more if the body is sent.
         let wants_response = loop {
             let (mutation, is_last) = match answer {
                 Answer::Continue { mutation, is_last } => (mutation, is_last),
                 Answer::Immediate(reply) => {
                     stream.close();
-                    return Ok(Some(reply));
+                    return Ok(Decision::Respond(reply));
                 }
             };
             if spec.is_enforced() {
                 check_unchanged(&mutation.pseudo_headers, &pseudo_headers)?;
+                self.change_headers(mutation, processor, chain)?;
             }
-            if spec.is_enforced() && mutation.changes_headers() {
-                let reserved = chain.policies.map(|all| all.reserved_headers(processor));
-                let is_reserved = |name: &str| {
-                    reserved
-                        .iter()
-                        .flatten()
-                        .any(|other| is_alias(other.as_str(), name))
-                };
-                mutation.apply(&mut self.parts.headers, is_reserved)?;
-                join_cookies(&mut self.parts.headers);
-            }
-            let Some(SentBody { bytes, is_whole }) = body.take().filter(|_| !is_last) else {
+            let Some(BodyToSend { bytes, is_whole }) = body.take().filter(|_| !is_last) else {
                 break spec.gets_response_headers && !is_last;
             };
             let message = request_body(bytes, is_whole);
             answer = stream
-                .ask(Phase::RequestBody, message, spec.timeout_ms)
+                .ask(MessageKind::RequestBody, message, spec.timeout_ms)
                 .await?;
         };
-        if wants_response {
-            // Requests without hooks skip all work on their response.
-            self.record.hooks.get_or_insert_default();
-            self.record.processors = Some(Box::new(AwaitingResponse {
-                processor: Arc::clone(processor),
-                stream,
-                deadline: chain.deadline(self.record.started),
-                earlier: self.record.processors.take(),
-            }));
-        } else {
-            stream.close();
+        match wants_response {
+            true => self.park_until_response(stream, processor, chain)?,
+            false => stream.close(),
         }
-        Ok(None)
+        Ok(Decision::Continue)
+    }
+
+    fn change_headers(
+        &mut self,
+        mutation: Mutation,
+        processor: &Arc<Processor<BackendHandle>>,
+        chain: Chain<'_>,
+    ) -> Result<(), Failure> {
+        if !mutation.changes_headers() {
+            return Ok(());
+        }
+        let reserved = chain.policies.map(|all| all.reserved_headers(processor));
+        let is_reserved = |name: &str| {
+            reserved
+                .iter()
+                .flatten()
+                .any(|other| is_alias(other.as_str(), name))
+        };
+        mutation.apply(&mut self.parts.headers, is_reserved)?;
+        join_cookies(&mut self.parts.headers);
+        Ok(())
+    }
+
+    /// A slow client decides how long the stream waits, so it counts with the buffered bodies and not with the calls.
+    fn park_until_response(
+        &mut self,
+        mut stream: Stream,
+        processor: &Arc<Processor<BackendHandle>>,
+        chain: Chain<'_>,
+    ) -> Result<(), Failure> {
+        let connection = self.connection;
+        let mut parked = connection.part_of(&connection.worker.buffered_bytes, chain.namespace);
+        if !parked.grow(CALL_BYTES + stream.release_memory()) {
+            return Err(Failure::Call(Cause::BuffersFull));
+        }
+        // Requests without hooks skip all work on their response.
+        self.record.hooks.get_or_insert_default();
+        self.record.processors = Some(Box::new(AwaitingResponse {
+            processor: Arc::clone(processor),
+            stream,
+            parked,
+            deadline: chain.deadline(self.record.started),
+            next: self.record.processors.take(),
+        }));
+        Ok(())
     }
 
     /// The path is the normal form, after the filters before this step.
@@ -223,7 +243,7 @@ impl Passage<'_> {
         };
         let first_answer = async |response| {
             let mut stream = Stream::new(outbox.take(), response, memory)?;
-            let answer = stream.answer(Phase::RequestHead).await?;
+            let answer = stream.next_answer(MessageKind::RequestHead).await?;
             Ok((stream, answer))
         };
         call.exchange(parts, body, first_answer)
