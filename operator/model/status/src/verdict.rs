@@ -1,9 +1,11 @@
 //! Decides from a status whether the newest version of an object is served, for `shardway wait` and the console. [pure]
 
+use std::collections::BTreeSet;
+
 use api::condition::{reasons, types};
 use serde_json::Value;
 
-use crate::defect::{Defect, defects, list};
+use crate::defect::{Defect, defects, list, replaced_restrictions};
 
 /// Reasons that only a change of the object itself removes.
 const OWN_MISTAKES: [&str; 8] = [
@@ -89,13 +91,23 @@ pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdi
         {
             Verdict::Pending(text(&reconciling["message"]))
         }
-        Ok(message) => Verdict::Met(message, messages()),
+        Ok(message) => Verdict::Met(message, [messages(), lost_fields(status)].concat()),
         Err(Verdict::Blocked(_)) if is_own => Verdict::Refused(messages().join("; ")),
         // The user has named the condition, and may wait for the other object to appear.
         Err(Verdict::Blocked(reason)) if messages().is_empty() => Verdict::Pending(reason),
         Err(Verdict::Blocked(_)) => Verdict::Pending(messages().join("; ")),
         Err(pending) => pending,
     }
+}
+
+/// The messages about fields of policies that have no effect. That can be intended, so they are not defects.
+fn lost_fields(status: &Value) -> Vec<String> {
+    let partial = own_conditions(status).filter(|one| {
+        one["reason"] == reasons::PARTIALLY_PROGRAMMED || one["reason"] == reasons::OVERRIDDEN
+    });
+    let mut messages = BTreeSet::from_iter(partial.map(|one| text(&one["message"])));
+    messages.extend(replaced_restrictions(status));
+    messages.into_iter().collect()
 }
 
 /// For a condition that must be False or Unknown. One parent or ancestor suffices, because it makes the condition fail as a whole.
@@ -201,6 +213,25 @@ mod tests {
             json!({"type": words[0], "status": words[1], "reason": words[2], "message": words[2], "observedGeneration": words[3].parse::<i64>().ok()})
         });
         json!({"controllerName": controller, "conditions": Vec::from_iter(conditions)})
+    }
+
+    #[test]
+    fn a_field_without_effect_is_a_warning() {
+        let conditions = [
+            "C True Ok 2",
+            "Programmed True PartiallyProgrammed 2",
+            "shardway.dev/RestrictionReplaced True Replaced 2",
+        ];
+        let status = json!({"ancestors": [parent(api::CONTROLLER_NAME, &conditions)]});
+        let goal = Condition {
+            condition: "C",
+            is_strict: true,
+        };
+        let found = verdict(&status, &json!(2), goal);
+        assert_eq!(
+            format!("{found:?}"),
+            r#"Met("Ok", ["PartiallyProgrammed", "Replaced"])"#
+        );
     }
 
     #[test]

@@ -52,6 +52,16 @@ fn a_status_names_each_replaced_restriction() {
         ),
         (message("authorization", "p", "base"), "Overridden")
     );
+    let observer = |service: &str| {
+        format!(
+            "processors: [{{name: p, mode: Observe, backendRef: {{name: {service}, port: 80}}}}]"
+        )
+    };
+    assert_eq!(
+        below(&observer("auth"), &observer("app")).0,
+        message("processors", "base", "p")
+    );
+    assert_eq!(below(&observer("auth"), &observer("auth")).0, None);
     for (of_gateway, of_route) in [
         (LIST, "clientIPs: {allow: [10.1.0.0/16]}"),
         (&format!("strategy: Additive, {LIST}"), denied),

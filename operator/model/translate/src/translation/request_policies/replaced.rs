@@ -54,13 +54,21 @@ impl Replaced {
     }
 }
 
-/// Whether the field of the `winner` may admit a request that the field of the `loser` refuses. `disable` states that already.
+/// Whether the field of the `winner` may admit a request that the field of the `loser` refuses, or lacks one of its processors. `disable` states that already.
 fn is_lost(loser: &Rival<'_>, winner: &Rival<'_>, name: &str) -> bool {
     let [Some(old), Some(new)] =
         [loser, winner].map(|rival| rival.2.fields.iter().find(|field| field.name() == name))
     else {
         return false;
     };
+    // A firewall on trial is no restriction, but its log would look clean without the requests of this route.
+    if let (PolicyField::Processors(old), PolicyField::Processors(new)) = (old, new)
+        && old
+            .iter()
+            .any(|old| new.iter().all(|new| new.target != old.target))
+    {
+        return true;
+    }
     let new = new.restrictions();
     old.adds_up()
         && old
