@@ -9,3 +9,4 @@ spec:
   - name: waf
     backendRef: {namespace: waf, name: waf, port: 9002}
     body: {maxSize: 128Ki}
+    timeout: 5s

@@ -15,13 +15,14 @@ import (
 
 type firewall struct {
 	extproc.UnimplementedExternalProcessorServer
-	waf coraza.WAF
+	waf    coraza.WAF
+	shares *shares
 }
 
 // Process runs one transaction of Coraza for the messages of one HTTP request.
 func (f firewall) Process(stream extproc.ExternalProcessor_ProcessServer) (err error) {
 	tx := f.waf.NewTransaction()
-	var summary string
+	var tenant, summary string
 	defer func() {
 		tx.ProcessLogging()
 		if tx.IsInterrupted() {
@@ -37,10 +38,16 @@ func (f firewall) Process(stream extproc.ExternalProcessor_ProcessServer) (err e
 			return err
 		}
 		if request.GetRequestHeaders() != nil {
-			summary = inspectHead(tx, request)
+			tenant = request.GetMetadataContext().GetFilterMetadata()["shardway.dev/request"].GetFields()["tenant"].GetStringValue()
 		}
-		answer, err := inspect(tx, request)
-		if err != nil {
+		var answer *extproc.ProcessingResponse
+		errWaiting := f.shares.run(stream.Context(), tenant, func() {
+			if request.GetRequestHeaders() != nil {
+				summary = inspectHead(tx, request)
+			}
+			answer, err = inspect(tx, request)
+		})
+		if err := errors.Join(errWaiting, err); err != nil {
 			return err
 		}
 		if tx.IsInterrupted() {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
@@ -48,7 +49,7 @@ func main() {
 		log.Fatal(err)
 	}
 	server := grpc.NewServer()
-	extproc.RegisterExternalProcessorServer(server, firewall{waf: waf})
+	extproc.RegisterExternalProcessorServer(server, firewall{waf: waf, shares: newShares(runtime.GOMAXPROCS(0))})
 	stopping, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer cancel()
 	context.AfterFunc(stopping, server.GracefulStop)

@@ -125,6 +125,8 @@ impl ModSecurity {
             "name": "firewall",
             "backendRef": {"name": service.name, "namespace": refer(service.clone()), "port": port},
             "body": {"maxSize": "1Mi"},
+            // The core rules can need more than 10 s for that much text, and ingress-nginx has no time limit for them.
+            "timeout": "30s",
             "mode": (!self.blocks()).then_some("Observe"),
         }])
     }

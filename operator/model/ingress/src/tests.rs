@@ -275,6 +275,7 @@ fn modsecurity_without_own_rules_becomes_the_firewall_of_the_platform() {
             None => "none",
         };
         assert_eq!(result, expected, "{config} {annotations} {level}: {:?}", conversion.findings);
+        assert!(["refused", "none"].contains(&result) || processor.as_ref().is_some_and(|one| one["timeout"] == "30s"));
         assert_eq!(conversion.grants.len(), usize::from(["Enforce", "Observe"].contains(&result)));
     }
 }

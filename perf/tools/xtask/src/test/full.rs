@@ -56,6 +56,9 @@ pub(super) fn run(
             .into_iter()
             .try_for_each(vet)
     })?;
+    stages.run_if("tests of the example firewall", machine::go, || {
+        go_command("test", crate::go::EXAMPLE_PROCESSORS)
+    })?;
     stages.run_if("lints of the client for HTTP/3", machine::go, || {
         vet(crate::go::HTTP3)
     })?;
@@ -180,8 +183,12 @@ fn xtask(arguments: &[&str]) -> Command {
 }
 
 fn vet(module: &str) -> Result<(), String> {
+    go_command("vet", module)
+}
+
+fn go_command(command: &str, module: &str) -> Result<(), String> {
     let mut go = Command::new("go");
-    go.args(["vet", "./..."])
+    go.args([command, "./..."])
         .env("GOTOOLCHAIN", "auto")
         .current_dir(root().join(module));
     workspace::run(go)
