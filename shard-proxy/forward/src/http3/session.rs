@@ -91,6 +91,8 @@ pub(crate) struct Session {
     pub(super) undelivered: usize,
     /// Whether the client has acknowledged the end of a response since the driver has last looked.
     pub(crate) has_delivered: bool,
+    /// Whether a unidirectional stream has got a frame since the driver has last looked.
+    pub(crate) has_uni_frames: bool,
 }
 
 /// What the two halves of a stream share.
@@ -140,6 +142,7 @@ impl SharedSession {
                 unacknowledged_bytes: 0,
                 undelivered: 0,
                 has_delivered: false,
+                has_uni_frames: false,
             }),
             datagrams: RefCell::default(),
             driver_waker: Cell::default(),
@@ -390,10 +393,6 @@ impl Session {
     /// The memory of the heads that have arrived in part, at most.
     pub(crate) fn pending_head_bytes(&self) -> usize {
         self.heads.len() * self.limits.section_bytes_max
-    }
-
-    pub(crate) fn open_uni_streams(&self) -> usize {
-        self.uni_streams.len()
     }
 
     /// quinn grants new streams only in batches of an eighth of the limit. A client whose other streams stay open would wait forever.

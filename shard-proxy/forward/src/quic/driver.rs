@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use quinn_proto::{ConnectionHandle, Transmit};
 use tokio::time::Sleep;
 
-use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES};
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
 use crate::context::ConnectionState;
 use crate::http3::{Code, Ended, Limits, Session, SharedSession};
 use crate::streams::Streams;
@@ -25,7 +25,7 @@ const BLOCKED_PAUSE: Duration = Duration::from_millis(1);
 /// Silence after which the client of a running request gets a PING. Clients and NATs forget a connection after 30 s (RFC 9308 section 3.2).
 const PING_AFTER: Duration = Duration::from_secs(10);
 /// The least that a packet has beside the data of a stream: flags, our connection ID, its number, the head of the frame, and the AEAD tag.
-/// With a larger number, a client could hide data from the estimate in small packets.
+/// With a larger number, a client could hide data from the estimate in small packets. So the estimate is too high until the connection is idle.
 const OVERHEAD_BYTES: usize = 1 + 8 + 1 + 2 + 16;
 /// Places for datagrams that a connection keeps between bursts.
 const IDLE_DATAGRAMS_MAX: usize = 4;
@@ -43,6 +43,8 @@ pub(crate) struct Driver {
     state: Rc<ConnectionState>,
     /// What it counts in `state.held_bytes`.
     held_bytes: usize,
+    /// The most that can wait behind gaps in unidirectional streams: the data of all rounds in which they got a frame.
+    uni_bytes_max: usize,
     send_window_bytes: u64,
     timer: Pin<Box<Sleep>>,
     /// Datagrams that the socket has not accepted.
@@ -66,6 +68,7 @@ impl Driver {
             handle: Some(handle),
             state,
             held_bytes: 0,
+            uni_bytes_max: 0,
             send_window_bytes: 0,
             timer: Box::pin(tokio::time::sleep_until(now.into())),
             blocked: None,
@@ -91,13 +94,13 @@ impl Driver {
         let (session, now) = (&mut *self.shared.session(), Instant::now());
         let mut datagrams = self.shared.datagrams.borrow_mut();
         let count = datagrams.len().min(RECEIVES_MAX);
-        let mut stream_frames = session.quic.stats().frame_rx.stream;
+        let (mut stream_frames, mut data_bytes) = (session.quic.stats().frame_rx.stream, 0);
         for (datagram, bytes) in datagrams.drain(..count) {
             session.quic.handle_event(datagram);
             let before =
                 std::mem::replace(&mut stream_frames, session.quic.stats().frame_rx.stream);
             if stream_frames > before {
-                session.unread_bytes += bytes.saturating_sub(OVERHEAD_BYTES);
+                data_bytes += bytes.saturating_sub(OVERHEAD_BYTES);
             }
             self.heard_at = now;
         }
@@ -120,7 +123,12 @@ impl Driver {
         let window = session.quic.congestion_state().window().saturating_mul(2);
         self.send_window_bytes = window.clamp(*SEND_WINDOW_BYTES.start(), *SEND_WINDOW_BYTES.end());
         session.quic.set_send_window(self.send_window_bytes);
+        session.unread_bytes += data_bytes;
         session.handle_events(now);
+        if std::mem::take(&mut session.has_uni_frames) {
+            let windows = (UNI_STREAMS_MAX * STREAM_WINDOW_BYTES) as usize;
+            self.uni_bytes_max = (self.uni_bytes_max + data_bytes).min(windows);
+        }
         session.ended.clone().map_or(Ok(()), Err)
     }
 
@@ -197,7 +205,7 @@ impl Driver {
     fn count_held_bytes(&mut self, session: &mut Session) {
         let (unread_max, unacknowledged_max) = match session.is_busy() {
             true => (RECEIVE_WINDOW_BYTES as usize, self.send_window_bytes),
-            false => (session.open_uni_streams() * STREAM_WINDOW_BYTES as usize, 0),
+            false => (self.uni_bytes_max, 0),
         };
         session.unread_bytes = session.unread_bytes.min(unread_max);
         session.unacknowledged_bytes = session

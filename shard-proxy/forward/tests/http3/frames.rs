@@ -224,15 +224,30 @@ fn the_last_free_stream_serves_requests_while_the_others_stay_open() {
     });
 }
 
+/// The head of a POST that uses up the budget of a round.
+fn large_head(fields: &[u8]) -> Vec<u8> {
+    // `x-a`, with a length of 127 + 9 + 38 * 128.
+    let large = [&b"\x23x-a\x7f\x89\x26"[..], &[b'v'; 5000]].concat();
+    let section = [&head(POST, fields)[2..], &large].concat();
+    let length = (0x4000 | section.len() as u16).to_be_bytes();
+    [&[1][..], &length, &section].concat()
+}
+
+#[test]
+fn an_empty_post_with_a_large_head_is_not_chunked() {
+    let site = Site::new();
+    block_on(async {
+        let client = site.connect().await;
+        let (mut sending, receiving) = open(&client, &large_head(b"")).await;
+        sending.finish().unwrap();
+        let request = response(receiving).await.unwrap();
+        assert!(request.contains("POST /echo") && !request.contains("chunked"));
+    });
+}
+
 #[test]
 fn heads_and_empty_frames_that_take_many_rounds_are_all_read() {
-    let site = Site::new();
-    let value = [b'v'; 5000];
-    // `x-a`, with a length of 127 + 9 + 38 * 128.
-    let field = [&b"\x23x-a\x7f\x89\x26"[..], &value].concat();
-    let section = [&head(POST, b"\x54\x012")[2..], &field].concat();
-    let length = (0x4000 | section.len() as u16).to_be_bytes();
-    let request = [&[1][..], &length, &section].concat();
+    let (site, request) = (Site::new(), large_head(b"\x54\x012"));
     block_on(async {
         let (client, mut streams) = (site.connect().await, Vec::new());
         for skipped in [0; 15].into_iter().chain([200_000]) {

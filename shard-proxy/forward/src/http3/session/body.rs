@@ -129,9 +129,10 @@ impl ReceivedBody {
                     .map(|trailers| Ok(Frame::trailers(trailers))),
             );
         }
-        if let Some(waiting) = session.requests.get_mut(&self.reader.id) {
-            register(&mut waiting.reader, cx);
-        }
+        // Without its sender, the stream is stopped, and nothing would wake a deferred read.
+        let waiting = session.requests.get_mut(&self.reader.id);
+        let waiting = waiting.ok_or_else(|| BodyError::broken(Error::Reset(Reason::CANCEL)))?;
+        register(&mut waiting.reader, cx);
         Poll::Pending
     }
 

@@ -72,11 +72,12 @@ impl Session {
                     return self.fail_stream(id, Code::MESSAGE_ERROR);
                 }
                 (Next::End, Some(request)) => break (request, None),
-                (Next::Blocked, Some(request)) if request.length == Some(0) => {
-                    break (request, None);
-                }
-                (Next::Blocked, Some(request)) if expects_body(&request) => {
-                    break (request, Some(head.reader));
+                // If the read is deferred, the end of the stream may have arrived already.
+                (Next::Blocked, Some(request))
+                    if expects_body(&request) && !self.read_budget.is_deferred(id) =>
+                {
+                    let body = (request.length != Some(0)).then_some(head.reader);
+                    break (request, body);
                 }
                 (Next::Blocked, request) => {
                     self.heads.push(PendingHead { request, ..head });

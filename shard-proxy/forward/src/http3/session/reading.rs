@@ -10,7 +10,7 @@ use super::Session;
 use crate::http3::frame::Code;
 use crate::http3::uni_stream::UniReader;
 
-/// What a round reads of heads and control streams, and again of bodies. Its datagrams have less, so a backlog shrinks.
+/// What a round reads of heads and control streams, and again of bodies. Its datagrams have less, so a backlog of bodies shrinks.
 const ROUND_BYTES: usize = 128 * 1024;
 
 /// What the current round can still read.
@@ -30,9 +30,13 @@ impl ReadBudget {
         std::mem::take(&mut self.deferred)
     }
 
+    pub(super) fn is_deferred(&self, id: StreamId) -> bool {
+        self.deferred.contains(&id)
+    }
+
     /// The bytes that a stream can read now. With `None`, it is deferred.
     fn allow_or_defer(&mut self, id: StreamId) -> Option<usize> {
-        if self.bytes_left == 0 && !self.deferred.contains(&id) {
+        if self.bytes_left == 0 && !self.is_deferred(id) {
             self.deferred.push(id);
         }
         Some(self.bytes_left).filter(|bytes| *bytes > 0)
@@ -73,6 +77,7 @@ impl Session {
         id: StreamId,
         mut reader: UniReader,
     ) -> Result<(), Code> {
+        self.has_uni_frames = true;
         loop {
             match self.read_chunk(id) {
                 Ok(Some(bytes)) => reader.read(bytes, &mut self.seen_types)?,
