@@ -25,11 +25,11 @@ resolve = socket.getaddrinfo
 socket.getaddrinfo = lambda _, *rest, **options: resolve(IP, *rest, **options)
 
 
-def connect(secret: str, timeout_s: int = DEADLINE_S) -> Any:
+def connect(secret: str, timeout_s: int = DEADLINE_S, attempts: int = 1) -> Any:
     config = Config(
         signature_version="s3v4",
         s3={"addressing_style": "path"},
-        retries={"total_max_attempts": 1},
+        retries={"total_max_attempts": attempts, "mode": "standard"},
         read_timeout=timeout_s,
     )
     return boto3.client(
@@ -46,8 +46,9 @@ def connect(secret: str, timeout_s: int = DEADLINE_S) -> Any:
 s3 = connect("secret")
 if BUCKET not in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]:
     s3.create_bucket(Bucket=BUCKET)
-    # The first write waits until SeaweedFS has its volumes.
-    connect("secret", timeout_s=300).put_object(Bucket=BUCKET, Key="first", Body=LARGE)
+    # Until SeaweedFS has its volumes, a write waits or gets 500. This one reaches it without a shard.
+    patient = connect("secret", timeout_s=300, attempts=10)
+    patient.put_object(Bucket=BUCKET, Key="first", Body=LARGE)
 
 
 def at(key: str) -> dict[str, str]:
