@@ -8,7 +8,7 @@ use perf_cluster::install::NAMESPACE;
 
 use crate::cluster::Installation;
 
-/// Longer than each `--timeout` in the runbooks, whose errors say more.
+/// Longer than the 10 minutes for which the runbooks let `kubectl` wait, because its errors say more.
 const SCRIPT_TIME_MAX: Duration = Duration::from_mins(11);
 
 /// Runs the shell blocks of a section, and returns their output.
