@@ -208,6 +208,9 @@ pub(crate) fn without_volumes(
     };
     check(installation, after, || {
         follow("Remove the volumes")?;
+        let claims = "kubectl -n $NS get pods -o jsonpath='{..persistentVolumeClaim.claimName}' -l app.kubernetes.io/component=operator";
+        let claims = shell(installation, claims, &[])?;
+        ensure!(claims.is_empty(), "pods still have the volumes {claims}");
         lose(installation, &[1, 2], false)?;
         wait_until_healthy(installation)?;
         follow("Add the volumes")
