@@ -113,6 +113,9 @@ pub struct RequestChange {
     pub from: Destination,
     /// Where they would go. It equals `from` if only their filters, limits or policies change.
     pub to: Destination,
+    /// If `to` equals `from`, the names of the fields that change, such as `filters` or `processors`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<String>,
 }
 
 /// Where requests go if they pass their restrictions.

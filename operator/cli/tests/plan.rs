@@ -401,3 +401,26 @@ fn a_weaker_processor_is_a_loss() {
         );
     }
 }
+
+#[test]
+fn changed_settings_are_named() {
+    let route = "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: admin, namespace: shop},
+      spec: {parentRefs: [{name: web}], hostnames: [shop.example.com], rules: [{backendRefs: [{name: admin, port: 80}]}]}}";
+    let with_timeout = route.replace("rules: [{", "rules: [{timeouts: {request: 9s}, ");
+    let firewall = policy(
+        "guard",
+        "shop/HTTPRoute/admin",
+        "processors: [{name: waf, backendRef: {name: admin, port: 80}, mode: Observe}]",
+    );
+    let clients = policy("clients", "shop/Gateway/web", "headers: {realIP: true}")
+        .replace("SecurityPolicy", "ClientPolicy");
+    for (new, fields) in [
+        (&[route, &firewall][..], "processors"),
+        (&[route, &clients], "headers"),
+        (&[&with_timeout, &firewall], "processors, timeouts"),
+    ] {
+        let (_, text) = plan(&[route], new, &[]);
+        let line = format!("/ of shop.example.com:80 gets other settings: {fields}\n");
+        assert!(text.contains(&line), "{fields}: {text}");
+    }
+}

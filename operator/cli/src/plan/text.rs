@@ -173,8 +173,17 @@ impl Style {
         lines
     }
 
-    fn change(self, RequestChange { requests, from, to }: &RequestChange) -> Item {
+    fn change(self, change: &RequestChange) -> Item {
+        let RequestChange {
+            requests,
+            from,
+            to,
+            fields,
+        } = change;
         let effect = match (&from.route, &to.route) {
+            _ if !fields.is_empty() => {
+                format!("gets other settings: {}", self.code(&fields.join(", ")))
+            }
             _ if from == to => "gets other filters, limits or policies".to_owned(),
             (_, None) => format!("loses its route, {}", self.destination(from)),
             (None, _) => format!("is new: {}", self.destination(to)),

@@ -71,9 +71,18 @@ impl Change<'_> {
                 plan.lost_restrictions
                     .push(view.lost(requests.clone(), difference, loss));
             }
-            if seen.insert(format!("{place} {from:?} {to:?}")) {
-                plan.request_changes
-                    .push(RequestChange { requests, from, to });
+            let mut fields = Vec::new();
+            if from == to {
+                let [before, after] = [&difference.before.settings, &difference.after.settings];
+                fields.extend(before.differing(after).map(str::to_owned));
+            }
+            if seen.insert(format!("{place} {from:?} {to:?} {fields:?}")) {
+                plan.request_changes.push(RequestChange {
+                    requests,
+                    from,
+                    to,
+                    fields,
+                });
             }
         }
         plan.lost_restrictions.sort_by_key(|lost| lost.effect);

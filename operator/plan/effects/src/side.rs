@@ -13,14 +13,14 @@ use api_snapshot::config::{
     PolicyField, RouteMatch,
 };
 use api_snapshot::protection::Restriction;
-use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, Op, encode};
+use api_snapshot::{EntrySet, GatewayEntry, GatewayEntryKey, Op};
 use http::{HeaderName, HeaderValue, Method};
 use shard_proxy_table::head::Headers;
 use shard_proxy_table::{BodyView, Listener, Outcome as Routed, Policies, RequestView, SubTable};
 
 use crate::guard::Guard;
 use crate::request::{Request, host_of};
-use crate::{Areas, Entries};
+use crate::{Areas, Entries, Settings};
 
 /// What a state does with a request.
 #[derive(Debug, Clone, Default)]
@@ -33,8 +33,8 @@ pub struct Outcome {
     pub action: Action,
     /// It must pass all of them.
     pub guards: Vec<Guard>,
-    /// A hash of the filters, limits and policies that apply to it.
-    pub settings: u64,
+    /// The filters, limits and policies that apply to it.
+    pub settings: Settings,
 }
 
 /// See [`Outcome::action`].
@@ -95,8 +95,8 @@ impl Outcome {
         // A policy of a listener has no effect on a client that gets no content in either state.
         let has_no_rule = self.rule.is_none() && other.rule.is_none();
         has_no_rule
-            || (self.route(), &self.action, self.settings)
-                == (other.route(), &other.action, other.settings)
+            || (self.route(), &self.action, &self.settings)
+                == (other.route(), &other.action, &other.settings)
                 && self
                     .guards
                     .iter()
@@ -288,15 +288,13 @@ impl<'a> Side<'a> {
             rule,
             ..Outcome::default()
         };
-        let mut settings = DefaultHasher::new();
-        (
-            &listener.spec.filters,
-            encode(&listener.spec.client_settings),
-        )
-            .hash(&mut settings);
+        outcome.settings.add("filters", &listener.spec.filters);
+        for setting in &listener.spec.client_settings {
+            outcome.settings.add(setting.field.name(), setting);
+        }
         outcome.add_guards(&self.owner_of(&listener.key), listener.spec.restrictions());
         if let Some(policies) = policies {
-            self.add_policies(&mut outcome, policies, request.is_http(), &mut settings);
+            self.add_policies(&mut outcome, policies, request.is_http());
         }
         if let Some((route, index)) = outcome.rule.clone()
             && let Some(entry) = self
@@ -309,17 +307,15 @@ impl<'a> Side<'a> {
                 outcome.matched = position.and_then(|position| {
                     Some((position, rule.matches.get(usize::from(position))?.clone()))
                 });
-                (&rule.filters, &rule.timeouts, &rule.retry).hash(&mut settings);
-                rule.backends
-                    .iter()
-                    .flat_map(|backend| &backend.filters)
-                    .for_each(|filter| filter.hash(&mut settings));
+                outcome.settings.add("filters", &rule.filters);
+                for filter in rule.backends.iter().flat_map(|backend| &backend.filters) {
+                    outcome.settings.add("filters", filter);
+                }
+                outcome.settings.add("timeouts", &rule.timeouts);
+                outcome.settings.add("retry", &rule.retry);
             }
         }
-        Outcome {
-            settings: settings.finish(),
-            ..outcome
-        }
+        outcome
     }
 
     /// The rule, the position of its match, and its policies.
@@ -367,13 +363,7 @@ impl<'a> Side<'a> {
         }
     }
 
-    fn add_policies(
-        &self,
-        outcome: &mut Outcome,
-        policies: &Policies<()>,
-        is_http: bool,
-        settings: &mut DefaultHasher,
-    ) {
+    fn add_policies(&self, outcome: &mut Outcome, policies: &Policies<()>, is_http: bool) {
         let mut groups = BTreeMap::new();
         for field in &policies.fields {
             let effect = self.fields.get(&(&field.policy, field.name));
@@ -381,7 +371,7 @@ impl<'a> Side<'a> {
             else {
                 continue;
             };
-            effect.hash.hash(settings);
+            outcome.settings.add(field.name, effect.hash);
             let group = policies.alternatives_of(field).filter(|_| is_http);
             for restriction in &effect.restrictions {
                 let guard = |any_of| Guard {
