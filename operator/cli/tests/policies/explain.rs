@@ -369,3 +369,39 @@ fn processors_are_shown_with_their_limits() {
         ),
     ]);
 }
+
+#[test]
+fn processors_are_listed_in_the_order_in_which_they_run() {
+    let with = |name: &str, target, strategy| {
+        let fields = format!(
+            "strategy: {strategy}, processors: [{{name: {name}-check, backendRef: {{name: app, port: 80}}}}]"
+        );
+        policy(&format!("SecurityPolicy {name}"), target, &fields)
+    };
+    let operator = Operator::start(&[
+        with("waf", "Gateway/web", "Additive"),
+        with("login", "HTTPRoute/shop", "Additive"),
+        with("audit", "HTTPRoute/shop", "Defaults"),
+    ]);
+    for line in ["explain shop.test", "describe httproute/shop"] {
+        let (_, text) = operator.run(line);
+        let places = ["waf", "login", "audit"].map(|name| text.find(&format!("{name}-check (")));
+        assert!(places[0].is_some() && places.is_sorted(), "{line}: {text}");
+    }
+}
+
+#[test]
+fn a_client_policy_without_a_fitting_listener_names_the_protocols() {
+    let operator = Operator::start(&[policy(
+        "ClientPolicy clients",
+        "Gateway/web/http",
+        "http3: {}, alpn: [h2]",
+    )]);
+    operator.assert(&[(
+        "describe clientpolicy/clients",
+        &[
+            "http3 needs HTTPS",
+            "alpn needs HTTPS, or TLS with the mode Terminate",
+        ],
+    )]);
+}

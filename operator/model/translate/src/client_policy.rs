@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey};
 use api_snapshot::config::{
     ClientField, ClientSetting, ListenerProtocol, ListenerSpec, PortProtocol, Precedence,
-    TargetLevel,
+    TargetLevel, TlsMode,
 };
 use operator_index::Index;
 use operator_objects::spec::{AllowedNamespaces, ClientPolicy, Gateway, Object};
@@ -213,6 +213,24 @@ fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
         }
         _ => protocol != ListenerProtocol::Udp,
     }
+}
+
+/// For a policy that fits no listener, each field with the protocols of [`has_field`]: `http3 needs HTTPS`.
+pub(crate) fn needed_protocols(policy: &ClientPolicy) -> impl Iterator<Item = String> {
+    let names = field_names().filter(|name| policy.field(name).is_some());
+    names.map(|name| {
+        let has = |protocol| has_field(protocol, name);
+        let protocols = match (has(ListenerProtocol::Tcp), has(ListenerProtocol::Http)) {
+            (true, _) => "a protocol other than UDP",
+            (false, true) => "HTTP or HTTPS",
+            // A TLS listener only holds the field for its port.
+            _ if name != "http3" && has(ListenerProtocol::Tls(TlsMode::Terminate)) => {
+                "HTTPS, or TLS with the mode Terminate"
+            }
+            _ => "HTTPS",
+        };
+        format!("{name} needs {protocols}")
+    })
 }
 
 impl ClientClaim<'_> {

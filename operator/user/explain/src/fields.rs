@@ -5,6 +5,7 @@ mod backend;
 use api::ObjectKey;
 use api_snapshot::config::{AddressRange, ClientField, ClientIp, EarlyHints, PolicyField};
 use serde::{Serialize, Serializer};
+use shard_proxy_table::step::Step;
 use shard_proxy_table::{Listener, Policies, Rule};
 use ts_rs::TS;
 
@@ -71,8 +72,18 @@ pub fn of_clients(listener: &Listener) -> Vec<Field> {
 }
 
 /// The fields of SecurityPolicies and TrafficPolicies for requests, without those that the rule's own settings replace.
+///
+/// Fields with the same name are in the order in which they run.
 pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Field> {
-    let fields = policies.fields.iter().filter_map(|field| {
+    let mut fields = Vec::from_iter(&policies.fields);
+    fields.sort_by_cached_key(|field| {
+        let first_step = policies.steps.iter().position(|step| match step {
+            Step::Alternative(alternative) => field.is_source_of(&alternative.step),
+            step => field.is_source_of(step),
+        });
+        (field.name, first_step)
+    });
+    let fields = fields.into_iter().filter_map(|field| {
         let mut value = field.summary.clone();
         match (field.name, rule) {
             ("timeouts", Some(rule)) => {

@@ -51,16 +51,22 @@ struct PolicyPoint {
 }
 
 impl EffectiveConfig {
-    /// Each field and source once, with the rules or listeners to which it applies.
+    /// Each field and source once, with the rules or listeners to which it applies. Fields with the same name are in the order in which they run.
     pub fn fields(&self) -> Vec<(&Field, String)> {
-        let mut by_field: BTreeMap<&Field, Vec<&PolicyPoint>> = BTreeMap::new();
+        let mut by_field: BTreeMap<&Field, (usize, Vec<&PolicyPoint>)> = BTreeMap::new();
         for point in &self.points {
-            for field in &point.fields {
-                by_field.entry(field).or_default().push(point);
+            for same_name in point.fields.chunk_by(|a, b| a.name == b.name) {
+                for (at, field) in same_name.iter().enumerate() {
+                    let (position, points) = by_field.entry(field).or_default();
+                    *position = at.max(*position);
+                    points.push(point);
+                }
             }
         }
-        let all = by_field.into_iter();
-        Vec::from_iter(all.map(|(field, own)| (field, applies_to_text(&own, &self.points))))
+        let mut all = Vec::from_iter(by_field);
+        all.sort_by_key(|(field, (position, _))| (field.name, *position));
+        let all = all.into_iter();
+        Vec::from_iter(all.map(|(field, (_, own))| (field, applies_to_text(&own, &self.points))))
     }
 
     /// The backends of its rules.

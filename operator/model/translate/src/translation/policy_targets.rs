@@ -9,8 +9,8 @@ use operator_index::{Dirty, Index, POLICIES_MAX};
 use operator_objects::spec::{ClientPolicy, ParentRef, PolicyTargetRef};
 
 use super::Translation;
-use crate::client_policy::effect_among_peers;
-use crate::policy_attachment::{has_rule, is_within_limit};
+use crate::client_policy::{effect_among_peers, needed_protocols};
+use crate::policy_attachment::{Effect, has_rule, is_within_limit};
 use crate::problem::Problem;
 use crate::status::{AncestorStatus, Condition, gateway_object, listener_set_object};
 
@@ -105,11 +105,12 @@ impl Translation {
             Err(problem) => (Some(problem), None, None),
             Ok(Target::Gateway(gateway)) => {
                 let effect = self.gateways.get(&gateway)?.policy_effect(key, position);
-                (
-                    None,
-                    mistakes.or(Some(effect.programmed(generation))),
-                    Some(gateway),
-                )
+                let mut programmed = effect.programmed(generation);
+                if effect == Effect::default() {
+                    let needs = needed_protocols(policy).map(|need| format!("; {need}"));
+                    programmed.message.to_mut().extend(needs);
+                }
+                (None, mistakes.or(Some(programmed)), Some(gateway))
             }
             // Each Gateway below has its own rollout, so `Programmed` appears only to report a problem.
             Ok(Target::Platform) => {
