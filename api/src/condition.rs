@@ -407,7 +407,7 @@ pub mod reasons {
         ///   another listener.
         SHADOWED = "Shadowed",
         /// - `shardway.dev/RestrictionReplaced` True on SecurityPolicy, TrafficPolicy, Ingress: Two policies set the same field, and the winner can
-        ///   admit requests that the other one refuses. Fix: If both must apply, give one of them `strategy: Additive`.
+        ///   admit requests that the other one refuses, or lacks one of its processors. Fix: If both must apply, give one of them `strategy: Additive`.
         REPLACED = "Replaced",
         /// - Event Normal on Gateway, ListenerSet, route: The condition `shardway.dev/Degraded` or `PartiallyInvalid` has ended, and no
         ///   worse problem has replaced it.
