@@ -300,11 +300,12 @@ fn sslyze() -> Result<PathBuf, String> {
     Ok(program)
 }
 
-/// The machine's Python 2.7, if it has one that starts.
+/// The Python 2.7 that the user has named, or else the machine's if it starts.
 fn own_python2() -> Option<OsString> {
-    let python = std::env::var_os("SHARDWAY_PYTHON2").unwrap_or_else(|| "python2.7".into());
-    let output = Command::new(&python).arg("--version").output().ok()?;
-    output.status.success().then_some(python)
+    std::env::var_os("SHARDWAY_PYTHON2").or_else(|| {
+        let output = Command::new("python2.7").arg("--version").output().ok()?;
+        output.status.success().then(|| "python2.7".into())
+    })
 }
 
 /// Installs Autobahn, and Python 2.7 if the machine has none.
