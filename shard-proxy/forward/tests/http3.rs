@@ -3,6 +3,7 @@
 mod ends;
 mod frames;
 mod handshakes;
+mod memory;
 mod tenants;
 
 use std::io::{Read, Write};
