@@ -274,10 +274,7 @@ impl Run {
 
     /// The step at which the request waits or has ended, if a policy has it.
     pub fn inherited_step<'s, B>(&self, steps: Steps<'s, B>) -> Option<&'s Step<B>> {
-        Some(match steps.inherited.get(self.position)? {
-            Step::Alternative(alternative) => &alternative.step,
-            step => step,
-        })
+        steps.inherited.get(self.position).map(Step::without_group)
     }
 
     /// The current step has passed.
@@ -366,6 +363,14 @@ impl<'s, B> Steps<'s, B> {
 }
 
 impl<B> Step<B> {
+    /// The step inside a [`Step::Alternative`]; any other step unchanged.
+    pub fn without_group(&self) -> &Self {
+        match self {
+            Self::Alternative(alternative) => &alternative.step,
+            step => step,
+        }
+    }
+
     /// The filter, if it is one that needs only the head.
     #[inline]
     pub fn filter(&self) -> Option<&CompiledFilter> {

@@ -77,10 +77,8 @@ pub fn of_clients(listener: &Listener) -> Vec<Field> {
 pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Field> {
     let mut fields = Vec::from_iter(&policies.fields);
     fields.sort_by_cached_key(|field| {
-        let first_step = policies.steps.iter().position(|step| match step {
-            Step::Alternative(alternative) => field.is_source_of(&alternative.step),
-            step => field.is_source_of(step),
-        });
+        let mut steps = policies.steps.iter().map(Step::without_group);
+        let first_step = steps.position(|step| field.is_source_of(step));
         (field.name, first_step)
     });
     let fields = fields.into_iter().filter_map(|field| {

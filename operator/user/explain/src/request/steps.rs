@@ -75,10 +75,7 @@ pub(super) fn run(
     };
     // The driver gets one more step each time, because it does not say which step has decided.
     for (at, step) in inherited.iter().chain(own).enumerate() {
-        let step = match step {
-            Step::Alternative(alternative) => &alternative.step,
-            step => step,
-        };
+        let step = step.without_group();
         let (inherited, own, source) = match at.checked_sub(inherited.len()) {
             None => (&inherited[..=at], &[][..], chain.source(step)),
             Some(at) => (inherited, &own[..=at], String::new()),
