@@ -424,3 +424,37 @@ fn changed_settings_are_named() {
         assert!(text.contains(&line), "{fields}: {text}");
     }
 }
+
+#[test]
+fn a_change_of_only_satisfy_is_named() {
+    let route = admin("shop/admin");
+    let fields = format!("{OFFICE}, extAuth: {{backendRef: {{name: admin, port: 80}}}}");
+    let all = policy("guard", "shop/HTTPRoute/admin", &fields);
+    let any = all.replace(OFFICE, &format!("satisfy: Any, {OFFICE}"));
+    let (_, text) = plan(&[&route, &any], &[&route, &all], &[]);
+    assert!(text.contains("gets other settings: satisfy\n"), "{text}");
+}
+
+#[test]
+fn changed_settings_of_an_https_listener_are_named() {
+    let made = rcgen::generate_simple_self_signed(["shop.example.com".to_owned()]).unwrap();
+    let secret = |name| {
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": "shop"}, "type": "kubernetes.io/tls",
+            "stringData": {"tls.crt": made.cert.pem(), "tls.key": made.signing_key.serialize_pem()}})
+    };
+    let route = admin("shop/admin").replace("name: web", "name: edge");
+    let common = format!("{route}\n---\n{}\n---\n{}", secret("old"), secret("new"));
+    let old = "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge, namespace: shop},
+      spec: {gatewayClassName: shardway, listeners: [{name: https, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: old}]}}]}}";
+    let renewed = old.replace("name: old", "name: new");
+    let http3 = policy("clients", "shop/Gateway/edge", "http3: {}")
+        .replace("SecurityPolicy", "ClientPolicy");
+    for (new, fields) in [
+        (&[&common, old, &http3][..], "http3"),
+        (&[&common, &renewed], "tls"),
+    ] {
+        let (_, text) = plan(&[&common, old], new, &[]);
+        let line = format!("gets other settings: {fields}\n");
+        assert!(text.contains(&line), "{fields}: {text}");
+    }
+}

@@ -292,7 +292,13 @@ impl<'a> Side<'a> {
         for setting in &listener.spec.client_settings {
             outcome.settings.add(setting.field.name(), setting);
         }
-        outcome.add_guards(&self.owner_of(&listener.key), listener.spec.restrictions());
+        let restrictions = listener.spec.restrictions();
+        for restriction in &restrictions {
+            if let Restriction::Tls(_) | Restriction::ClientCertificate(_) = restriction {
+                outcome.settings.add("tls", restriction);
+            }
+        }
+        outcome.add_guards(&self.owner_of(&listener.key), restrictions);
         if let Some(policies) = policies {
             self.add_policies(&mut outcome, policies, request.is_http());
         }
@@ -373,6 +379,9 @@ impl<'a> Side<'a> {
             };
             outcome.settings.add(field.name, effect.hash);
             let group = policies.alternatives_of(field).filter(|_| is_http);
+            if field.needs_only_one && group.is_some() {
+                outcome.settings.add("satisfy", field.name);
+            }
             for restriction in &effect.restrictions {
                 let guard = |any_of| Guard {
                     source: field.policy.clone(),
