@@ -1,5 +1,5 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: "2026-12-30T18:57:30Z"
+date: "2027-01-04T03:19:48Z"
 gatewayAPIChannel: standard
 gatewayAPIVersion: v1.7.0
 implementation:
