@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api_snapshot::backup::Backup;
 use api_snapshot::view::{self, SnapshotView};
 use api_snapshot::{
     Applied, Command, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, RoutingSnapshot, decode,
@@ -9,7 +10,9 @@ use api_snapshot::{
 };
 use minicbor::{Decode, Encode};
 use operator_consensus::StateMachine;
+use operator_slo::usage::UsageLedger;
 use parking_lot::RwLock;
+use serde_json::{Value, json};
 
 use super::until;
 use crate::ReplicatedState;
@@ -38,13 +41,15 @@ impl StateMachine for Recorder {
     }
 }
 
-/// The state in the fixture of a commit, and the effects of the entries after its snapshot.
-async fn open(commit: &str) -> (RoutingSnapshot, Vec<Applied>) {
+/// The path of a file that was recorded with a commit.
+fn fixture(commit: &str, file: &str) -> String {
+    let package = env!("CARGO_MANIFEST_DIR");
+    format!("{package}/../../perf/tests/e2e/released/{commit}/{file}")
+}
+
+fn unpack(commit: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let archive = format!(
-        "{}/../../perf/tests/e2e/released/{commit}/single.tar.gz",
-        env!("CARGO_MANIFEST_DIR")
-    );
+    let archive = fixture(commit, "single.tar.gz");
     let mut tar = std::process::Command::new("tar");
     assert!(
         tar.args(["-xzf", &archive])
@@ -53,6 +58,12 @@ async fn open(commit: &str) -> (RoutingSnapshot, Vec<Applied>) {
             .unwrap()
             .success()
     );
+    folder
+}
+
+/// The state in the fixture of a commit, and the effects of the entries after its snapshot.
+async fn open(commit: &str) -> (RoutingSnapshot, Vec<Applied>) {
+    let folder = unpack(commit);
     let recorder = Arc::new(RwLock::new(Recorder::default()));
     let config = operator_consensus::Config::single(folder.path().join("operator-0/raft"));
     let node = operator_consensus::start(config, Arc::clone(&recorder), |_| {}).unwrap();
@@ -105,6 +116,64 @@ async fn each_entry_and_fact_of_fc0b116_is_encoded_to_the_same_bytes_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_entry_and_fact_of_15776225_is_encoded_to_the_same_bytes_again() {
     assert_same_bytes_of("15776225").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_entry_and_fact_of_e8f7a786_is_encoded_to_the_same_bytes_again() {
+    assert_same_bytes_of("e8f7a786").await;
+}
+
+/// A running leader deletes usage after 100 days, so only a test without a clock can compare it.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_log_and_the_backup_of_e8f7a786_have_the_usage_that_it_reported() {
+    let recorded = std::fs::read(fixture("e8f7a786", "single.json")).unwrap();
+    let recorded: Value = serde_json::from_slice(&recorded).unwrap();
+    let columns = ["tenant", "requests", "receivedBytes", "sentBytes"];
+    let rows = recorded["usage"].as_array().unwrap().iter();
+    let reported: Vec<_> = rows
+        .map(|row| json!(columns.map(|column| &row[column])))
+        .collect();
+    assert!(reported.iter().any(|row| row[0] == "tenant/guest"));
+
+    let (state, _) = open("e8f7a786").await;
+    assert_eq!(usage_rows(&state.facts().to_ops()), reported);
+    let backup = std::fs::read(unpack("e8f7a786").path().join("state.backup")).unwrap();
+    let backup = Backup::from_bytes(&backup).unwrap();
+    assert_eq!(usage_rows(&backup.facts), reported);
+}
+
+/// The tenant, the requests and the bytes of each day that a new leader reads from `facts`.
+fn usage_rows(facts: &[Op]) -> Vec<Value> {
+    let facts = facts
+        .iter()
+        .filter_map(|op| Some((&op.key[..], op.value.as_deref()?)));
+    let ledger = UsageLedger::restored(facts);
+    let mut rows = Vec::new();
+    for (tenant, history) in ledger.histories() {
+        rows.extend(history.days(0..=i64::MAX).map(|(_, day)| {
+            let tenant = tenant.to_string();
+            json!([tenant, day.requests, day.received_bytes, day.sent_bytes])
+        }));
+    }
+    rows
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_state_of_e8f7a786_has_each_kind_of_fact_of_level_4() {
+    let (state, _) = open("e8f7a786").await;
+    let ops = state.facts().to_ops();
+    let facts: Vec<(FactKey, Fact)> = ops
+        .iter()
+        .map(|op| {
+            let value = op.value.as_ref().unwrap();
+            let key = decode("key", &op.key).unwrap();
+            (key, decode("fact", value).unwrap())
+        })
+        .collect();
+    let has = |is_wanted: fn(&(FactKey, Fact)) -> bool| facts.iter().any(is_wanted);
+    assert!(has(|fact| matches!(fact, (FactKey::Guest(..), _))));
+    assert!(has(|fact| matches!(fact, (FactKey::ReservedName(_), _))));
+    assert!(has(|fact| matches!(fact, (_, Fact::Pin(_, Some(_))))));
 }
 
 async fn assert_same_bytes_of(commit: &str) {

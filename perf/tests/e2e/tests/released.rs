@@ -54,6 +54,9 @@ fn add_typos(installation: &Installation) {
     if installation.release.has_level_3() {
         files.extend(["policies.yaml", "ingresses.yaml"]);
     }
+    if installation.release.has_level_4() {
+        files.push("level-4.yaml");
+    }
     for file in files {
         let text = fs::read_to_string(installation.path("manifests").join(file)).unwrap();
         let text = text.replace("\nspec:\n", "\nspec:\n  typo: 1\n");
@@ -62,10 +65,10 @@ fn add_typos(installation: &Installation) {
 }
 
 fn wait_for_rejections(installation: &Installation) {
-    let expected = if installation.release.has_level_3() {
-        40
-    } else {
-        4
+    let expected = match installation.release.level {
+        Level(..3) => 4,
+        Level(3) => 40,
+        Level(4..) => 80,
     };
     wait_for("rejected objects", || {
         let info = installation.leader_json("/api/v1/info")?;
@@ -180,4 +183,5 @@ releases! {
     commit_13d6f88: Release { commit: "13d6f88", version: None, level: Level(0), range: 200, has_usable_copies: false };
     commit_fc0b116: Release { commit: "fc0b116", version: Some("0.1.0"), level: Level(1), range: 201, has_usable_copies: true };
     commit_15776225: Release { commit: "15776225", version: Some("0.2.0"), level: Level(3), range: 202, has_usable_copies: true };
+    commit_e8f7a786: Release { commit: "e8f7a786", version: Some("0.2.1"), level: Level(4), range: 203, has_usable_copies: true };
 }

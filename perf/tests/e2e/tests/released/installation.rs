@@ -45,6 +45,11 @@ impl Release {
         self.level >= Level(3)
     }
 
+    /// Whether it has the objects of `level-4.yaml`, and stored usage.
+    pub(super) fn has_level_4(self) -> bool {
+        self.level >= Level(4)
+    }
+
     pub(super) fn file(self, name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("released")
@@ -482,7 +487,14 @@ fn answer(mut stream: &TcpStream) -> std::io::Result<()> {
     };
     let mut body = format!("backend {port}");
     let mut status = "200 OK";
-    let head = BufReader::new(stream).lines().map_while(Result::ok);
+    let mut head = BufReader::new(stream)
+        .lines()
+        .map_while(Result::ok)
+        .peekable();
+    // Its addresses and ports differ for each connection.
+    if head.next_if(|line| line.starts_with("PROXY ")).is_some() {
+        body += "; proxy protocol";
+    }
     for (at, line) in head.take_while(|line| !line.is_empty()).enumerate() {
         match line.split(' ').nth(1) {
             Some("/oauth2/auth") => status = "403 Forbidden",

@@ -47,6 +47,9 @@ const QUERIES_OF_LEVEL_3: [&str; 7] = [
     "migrate --ingress-class shardway manifests/ingresses.yaml",
 ];
 
+/// Further commands of the releases with format level 4.
+const QUERIES_OF_LEVEL_4: [&str; 2] = ["usage", "plan -f proposed.yaml"];
+
 /// Names that cannot work beside their successors, which a later release has promised too. A condition has only one reason.
 const REPLACED: [(&str, &str); 1] = [("reason ScaleInWaits", "reason ScaleInPending")];
 
@@ -60,6 +63,13 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata: {namespace: team-b, name: rejected}
 spec: {typo: 1}
+";
+
+/// A change for `plan`: it takes the policy off a route, by a removed label, and changes its backend.
+const PROPOSED: &str = "apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {namespace: four, name: selected}
+spec: {parentRefs: [{name: edge}], rules: [{matches: [{path: {value: /selected}}], backendRefs: [{name: other, port: 80}]}]}
 ";
 
 /// Panics with the recorded names of a release that today's product lacks.
@@ -117,6 +127,7 @@ pub(super) fn assert_none_is_gone(release: Release) {
 fn running(release: Release, bin: PathBuf) -> Installation {
     let mut installation = Installation::unpack(release, Shape::Single, bin);
     installation.write("mistakes.yaml", MISTAKES);
+    fs::write(installation.path("proposed.yaml"), PROPOSED).unwrap();
     installation.exports = true;
     installation.start_operators();
     installation.start_shards();
@@ -238,6 +249,9 @@ fn of_running(installation: &Installation) -> Names {
         queries.extend(QUERIES_OF_LEVEL_3);
         revision = pins::first_revision(installation);
         console::add_of_running(installation, revision, &mut all);
+    }
+    if installation.release.has_level_4() {
+        queries.extend(QUERIES_OF_LEVEL_4);
     }
     add_routes("operator", &operator, revision, &mut all);
     for shard in SHARDS {

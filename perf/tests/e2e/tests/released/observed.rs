@@ -62,6 +62,33 @@ const REQUESTS_OF_LEVEL_3: &[Request] = &[
     ("forced/web", 8000, "http://pinned.test/secure", &[]),
 ];
 
+/// The requests for `level-4.yaml`.
+#[rustfmt::skip] // a table
+const REQUESTS_OF_LEVEL_4: &[Request] = &[
+    ("four/edge", 8080, "http://app.test/selected", &[]),
+    ("four/edge", 8080, "http://app.test/selected", &["--interface", "127.0.0.66", "-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/selected", &["--interface", "127.0.0.67", "-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/removed", &["-H", "X-User: eve", "--interface", "127.0.0.67"]),
+    ("four/edge", 8080, "http://app.test/cors", &["-H", "Origin: https://a.app.test", "-w", "%header{access-control-allow-origin}\x1e"]),
+    ("four/edge", 8080, "http://app.test/cors", &["-H", "Origin: https://a.b.app.test", "-w", "%header{access-control-allow-origin}\x1e"]),
+    ("four/edge", 8080, "http://app.test/addresses", &["--interface", "127.0.0.68"]),
+    ("four/edge", 8080, "http://app.test/addresses", &["-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/authorizer", &["-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/login", &["-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/processed", &["-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/headers", &["-H", "Accept-Encoding: br", "-o", "/dev/null", "-w", "%header{x-set} %header{x-default} %header{content-encoding}\x1e"]),
+    ("four/edge", 8080, "http://app.test/page", &[]),
+    ("four/edge", 8080, "http://app.test/actions/17", &["-o", "/dev/null"]),
+    ("four/edge", 8080, "http://app.test/actions", &["-b", "name=ann"]),
+    ("four/edge", 8080, "http://app.test/asleep", &[]),
+    ("four/edge", 8080, "http://app.test/sticky", &[]),
+    ("four/edge", 8080, "http://app.test/failover", &[]),
+    ("four/edge", 8080, "http://app.test/proxied", &[]),
+    ("four/edge", 8443, "https://app.test/selected", &["--cert", "released/valid-client.pem", "-w", " %{http_version} %header{alt-svc}\x1e"]),
+    ("four/edge", 8080, "http://guest.test/", &[]),
+    ("shardway-system/shared", 80, "http://customer.test/", &[]),
+];
+
 /// The token of a user who can only read.
 const READER: &str = include_str!("../../../../../api/examples/policies/bob.jwt").trim_ascii();
 
@@ -74,6 +101,11 @@ pub(super) fn observe(installation: &Installation) -> Value {
             REQUESTS_OF_LEVEL_3
                 .iter()
                 .filter(|_| installation.release.has_level_3()),
+        )
+        .chain(
+            REQUESTS_OF_LEVEL_4
+                .iter()
+                .filter(|_| installation.release.has_level_4()),
         )
         .filter_map(|(gateway, port, url, arguments)| {
             let mut request =
@@ -153,6 +185,24 @@ pub(super) fn assert_served(installation: &Installation, recorded: &Value) {
             });
             assert_eq!(response, request["response"], "{request} at {address}");
         }
+    }
+    if installation.release.has_level_4() {
+        assert_revoked_client_is_refused(installation, recorded);
+    }
+}
+
+/// A failed handshake has no response to record. One of the recorded requests differs from this
+/// one only in its certificate.
+fn assert_revoked_client_is_refused(installation: &Installation, recorded: &Value) {
+    let request = json!({
+        "gateway": "four/edge",
+        "port": 8443,
+        "url": "https://app.test/selected",
+        "arguments": ["--cert", "released/revoked-client.pem"],
+    });
+    let binding = binding_of(&recorded["bindings"], &request).unwrap();
+    for address in addresses(installation, binding) {
+        assert_eq!(send(&request, &address), None, "at {address}");
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use perf_e2e::wait_for;
 use serde_json::{Value, json};
@@ -35,10 +36,11 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
             wait_until_read(&installation, &format!("{name}.yaml"));
         }
     }
+    if release.has_level_4() {
+        apply_own(&installation, "level-4.yaml");
+    }
     if release.has_level_3() {
-        let ingresses = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/ingresses.yaml");
-        installation.write("ingresses.yaml", &manifests(&ingresses));
-        wait_until_read(&installation, "ingresses.yaml");
+        apply_own(&installation, "ingresses.yaml");
         pins::record(&installation);
     }
     if shape == Shape::Single {
@@ -49,7 +51,7 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
         installation.write("late.yaml", &late_gateway(host));
         installation.wait_for_late_gateway(host);
     }
-    let observed = observe(&installation);
+    let mut observed = observe(&installation);
     assert_served(&installation, &observed);
     for shard in SHARDS {
         let url = format!("http://{}/metrics", installation.shard_admin(shard));
@@ -60,6 +62,11 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
                 .filter_map(|line| line.strip_prefix("shardway_proxy_disk_waiting "));
             waiting.all(|count| count.parse() == Ok(0.0)).then_some(())
         });
+    }
+    let mut lists = vec!["bindings", "history", "objects", "responses"];
+    if release.has_level_4() {
+        observed["usage"] = settled_usage(&installation);
+        lists.push("usage");
     }
     if release.has_level_3() {
         installation.shardway("backup state.backup").unwrap();
@@ -73,10 +80,26 @@ pub(super) fn data(release: Release, shape: Shape, checkout: &Path) {
             .map(Value::to_string);
         format!("\"{name}\": [\n{}\n]", Vec::from_iter(rows).join(",\n"))
     };
-    let lists = ["bindings", "history", "objects", "responses"]
-        .map(list)
-        .join(",\n");
+    let lists = lists.into_iter().map(list).collect::<Vec<_>>().join(",\n");
     fs::write(release.fixture(shape, "json"), format!("{{\n{lists}\n}}\n")).unwrap();
+}
+
+/// Applies a file that is beside the fixtures.
+fn apply_own(installation: &Installation, file: &str) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("released");
+    installation.write(file, &manifests(&folder.join(file)));
+    wait_until_read(installation, file);
+}
+
+/// The usage of each tenant and day, once the leader has saved the last counts of the shards.
+fn settled_usage(installation: &Installation) -> Value {
+    let read = || Some(installation.leader_json("/api/v1/usage?daily=true")?["rows"].take());
+    wait_for("the usage to stay the same", || {
+        let before = read()?;
+        // New traffic appears within this time.
+        std::thread::sleep(Duration::from_secs(10));
+        (read()? == before).then_some(before)
+    })
 }
 
 /// The text of a file, or of all manifests in a folder without the GatewayClass that each example has.

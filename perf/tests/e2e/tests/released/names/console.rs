@@ -28,6 +28,17 @@ const VIEWS: [&str; 18] = [
     "/api/v1/documents/KIND/NAMESPACE/NAME",
 ];
 
+/// Further views of the releases with format level 4.
+const VIEWS_OF_LEVEL_4: [&str; 7] = [
+    "/api/v1/policies",
+    "/api/v1/services",
+    "/api/v1/certificates",
+    "/api/v1/migration",
+    "/api/v1/migration/policies/rewritten",
+    "/api/v1/held/HTTPRoute/undone/pinned",
+    "/api/v1/manifests/KIND/NAMESPACE/NAME",
+];
+
 /// These routes need an API server, so they are looked up in the sources.
 const LOGIN_ROUTES: [&str; 3] = ["/api/v1/logout", "/oauth2/start", "/oauth2/callback"];
 
@@ -64,6 +75,11 @@ pub(super) fn add_of_running(installation: &Installation, revision: u64, all: &m
     };
     for route in VIEWS {
         add(route, &[]);
+    }
+    if installation.release.has_level_4() {
+        for route in VIEWS_OF_LEVEL_4 {
+            add(route, &[]);
+        }
     }
     // Its body never ends.
     add("/api/v1/events", &["--head"]);
