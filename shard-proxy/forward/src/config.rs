@@ -10,7 +10,6 @@ use api_telemetry::otlp::Collector;
 use shard_proxy_table::ClientPolicy;
 
 use crate::destination::Destinations;
-use crate::http1::HeadLimits;
 
 /// Maximum number of unsent bytes in a socket's send buffer (`TCP_NOTSENT_LOWAT`). Otherwise, the kernel buffers megabytes for a peer that reads
 /// slowly. Sent bytes without an acknowledgement do not count, so this does not limit the throughput.
@@ -162,15 +161,6 @@ pub struct ForwardConfig {
 }
 
 impl ForwardConfig {
-    /// The limits of heads in HTTP/1.1.
-    pub(crate) fn head_limits(&self) -> HeadLimits {
-        HeadLimits {
-            bytes_max: self.head_bytes_max,
-            lines_max: self.headers_max,
-            keeps_spelling: self.preserves_header_case,
-        }
-    }
-
     /// Time after which a connection without a request is closed.
     pub(crate) fn idle_timeout(&self) -> Duration {
         self.keep_alive_timeout.unwrap_or(self.head_timeout)

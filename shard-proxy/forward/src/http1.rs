@@ -30,6 +30,7 @@ pub(crate) use self::head::{Search, parse_request, parse_response, write_request
 pub(crate) use self::output::Output;
 pub(crate) use self::spelling::Spelling;
 pub(crate) use self::writer::{MessageBody, MessageStream, MessageWriter, WriteError};
+use crate::config::ForwardConfig;
 
 /// A message violates RFC 9112.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -52,4 +53,15 @@ pub(crate) struct HeadLimits {
     pub(crate) lines_max: usize,
     /// Whether the parsed head gets a [`Spelling`].
     pub(crate) keeps_spelling: bool,
+}
+
+impl HeadLimits {
+    /// Returns the limits that `config` sets.
+    pub(crate) fn of(config: &ForwardConfig) -> Self {
+        Self {
+            bytes_max: config.head_bytes_max,
+            lines_max: config.headers_max,
+            keeps_spelling: config.preserves_header_case,
+        }
+    }
 }

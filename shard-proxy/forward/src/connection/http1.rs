@@ -19,7 +19,7 @@ use super::phase_lasts;
 use crate::cause::Cause;
 use crate::context::{Connection, Phase};
 use crate::delivery::{Content, Delivery, QUIET};
-use crate::http1::{Framing, HeadError};
+use crate::http1::{Framing, HeadError, HeadLimits};
 use crate::http1_connection::{Http1Connection, NoRequest};
 use crate::request_body::RequestBody;
 use crate::respond::failed;
@@ -126,7 +126,7 @@ enum Next {
 /// Waits for the next request, for the time of a head. Idle connections end in the phase [`Phase::Closing`].
 async fn next_request(connection: &Connection, client: &Http1Connection) -> Next {
     let config = &connection.config;
-    let limits = config.head_limits();
+    let limits = HeadLimits::of(config);
     let mut timer = Timer::after(config.idle_timeout());
     let mut restarts_at_first_byte = config.keep_alive_timeout.is_some();
     let (mut checks_delivery, mut was_delivering) = (false, false);

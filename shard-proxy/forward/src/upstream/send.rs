@@ -56,7 +56,7 @@ impl Pools {
         let limits = HeadLimits {
             keeps_spelling: request.extensions.get::<Spelling>().is_some(),
             lines_max: RESPONSE_LINES_MAX,
-            ..self.config().head_limits()
+            ..HeadLimits::of(self.config())
         };
         let exchange = Exchange::new(connection, in_flight, request, body);
         // Awaited after the loop, because the future would otherwise have room for another head.
