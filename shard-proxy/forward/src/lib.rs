@@ -19,7 +19,8 @@
 //!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, rate limits, `connectionsPerClient`, requests that wait for a
 //!   backend at zero, and the first use of a certificate.
 //! - Each wait for a client has a limit, so that no client can hold a connection, a stream or an endpoint forever.
-//! - A tenant cannot take the connections (`shares.rs`) or the CPU (`scheduler.rs`) of another tenant, or exceed its budget (`budget.rs`).
+//! - A tenant cannot take the connections (`tenancy/shares.rs`) or the CPU (`tenancy/scheduler.rs`) of
+//!   another tenant, or exceed its budget (`tenancy/budget.rs`).
 //! - A request is sent to a second endpoint only if the first did not process it, or if it may be repeated.
 //! - A mirror never delays a request or changes its result. Each limit for copies drops copies.
 //! - An ejected endpoint is tried again in bounded time. Ejection never leaves a backend without an endpoint.
@@ -28,83 +29,23 @@
 //!
 //! It deliberately does not know: the operator, the delta stream, files.
 
-mod acceptor;
-mod alt_svc;
-mod authorizer_changes;
-mod budget;
-mod buffers;
-mod cause;
-mod client_certificates;
-mod client_verifier;
-mod config;
-mod connection;
-mod context;
-mod credentials;
-mod datagrams;
-mod delivery;
-mod deprecated;
-mod destination;
-mod envoy;
-mod footprint;
-#[doc(hidden)]
-pub mod fuzz;
-mod gateway;
-mod grpc;
-mod guests;
-mod http1;
-mod http1_connection;
-mod http2;
-mod http3;
-mod listening;
-mod log;
-mod log_pause;
-mod memory;
-mod metrics;
-mod peer_certificate;
-mod pipe;
-mod plane;
-mod policy;
-mod policy_events;
-mod processor;
-mod quic;
-mod quic_events;
-mod quota;
-mod receive;
-mod record;
+mod base;
+mod control;
+mod downstream;
+mod protocol;
 mod request;
-mod request_body;
-mod respond;
-mod response_body;
-mod responses;
-mod reuse;
-mod route_series;
-mod scheduler;
-mod shares;
-mod sli;
-mod span;
-mod stats;
-mod stream;
-mod streams;
-mod tcp_socket;
-mod tcp_state;
-mod throttle;
-mod ticket_secret;
-mod timer;
-mod tls;
-mod tracer;
-mod traffic;
-mod transport;
-mod tunnel;
-mod tunnel_stream;
+mod state;
+mod tenancy;
 mod upstream;
-mod worker;
 
 use shard_proxy_table::message::{filters, header_change, headers, host, list_header, upgrade};
 
-pub use config::{ForwardConfig, MemoryLimit};
-pub use destination::{Destinations, ProtectedAddress};
-pub use metrics::Load;
-pub use plane::{CertificateError, DataPlane, PrepareError, PreparedGateway};
+pub use base::config::{ForwardConfig, MemoryLimit};
+pub use base::destination::{Destinations, ProtectedAddress};
+pub use control::plane::{CertificateError, DataPlane, PrepareError, PreparedGateway};
+#[doc(hidden)]
+pub use downstream::fuzz;
+pub use state::metrics::Load;
 pub use upstream::BackendHandle;
 
 /// A Gateway's table with the backends of this proxy.

@@ -1,5 +1,7 @@
 //! Backends, their endpoints, and connections to them.
 //!
+//! May use: `base`, `tenancy`, `protocol`.
+//!
 //! An endpoint is told apart by backend, address, port and protocol, so that its counters, its connections and whether it
 //! is ejected survive updates of the endpoints beside it. Pools are keyed by endpoint: connections are never shared between
 //! backends, and so never between tenants.
@@ -53,9 +55,9 @@ use self::endpoint_policy::EndpointPolicy;
 use self::places::Places;
 use self::retry_window::RetryWindow;
 use self::variants::Variant;
-use crate::config::ForwardConfig;
-use crate::credentials::Credentials;
-use crate::shares::{Share, Shares};
+use crate::base::config::ForwardConfig;
+use crate::protocol::credentials::Credentials;
+use crate::tenancy::shares::{Share, Shares};
 
 pub(crate) use self::across::{choose_backend, fail_over};
 pub(crate) use self::budget::RetryPermit;

@@ -10,8 +10,8 @@ use super::BackendHandle;
 use super::choose::Endpoints;
 use super::endpoint::{Endpoint, InFlight, now_ms};
 use super::endpoint_policy::EndpointPolicy;
-use crate::cause::Cause;
-use crate::quota::QuotaPart;
+use crate::base::cause::Cause;
+use crate::tenancy::quota::QuotaPart;
 
 /// The part of its share that an endpoint gets at the beginning of its slow start, in thousandths.
 const FIRST_SHARE: u64 = 100;

@@ -288,7 +288,7 @@ mod tests {
 
     fn endpoints(facts: &[EndpointFact], place: &Place) -> Endpoints {
         let tenant = api::TenantId::Namespace("team".into());
-        let share = crate::shares::Share::new(&Arc::default(), &tenant);
+        let share = crate::tenancy::shares::Share::new(&Arc::default(), &tenant);
         let all = facts.iter().zip(0..).map(|(fact, id)| {
             let (address, port) = (fact.address.clone(), fact.port);
             let protocol = BackendProtocol::Http1;

@@ -18,9 +18,9 @@ use super::endpoint::Endpoint;
 use super::proxy_header::{Addresses, header};
 use super::resolve::Resolver;
 use super::tls::{ApplicationProtocol, ClientConfigs};
-use crate::destination::Destinations;
-use crate::tcp_socket::TcpSocket;
-use crate::transport::Transport;
+use crate::base::destination::Destinations;
+use crate::protocol::tcp_socket::TcpSocket;
+use crate::protocol::transport::Transport;
 
 /// Time after which the next address of a name is tried as well.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(200);
@@ -42,7 +42,8 @@ pub(super) async fn connect(
         let mut stream = connect_to(endpoint, resolver, destinations, TcpSocket::connect).await?;
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
-        socket2::SockRef::from(&*stream).set_tcp_notsent_lowat(crate::config::UNSENT_BYTES)?;
+        socket2::SockRef::from(&*stream)
+            .set_tcp_notsent_lowat(crate::base::config::UNSENT_BYTES)?;
         if let Some(version) = endpoint.setting(|settings| settings.proxy_protocol) {
             stream.write_all(&header(version, client)).await?;
         }

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use rustix::io::Errno;
 
 use super::resolve::ResolveError;
-use crate::destination::Refusal;
-use crate::http2;
+use crate::base::destination::Refusal;
+use crate::protocol::http2;
 
 /// A connection to an endpoint could not be opened.
 #[derive(Debug, thiserror::Error)]

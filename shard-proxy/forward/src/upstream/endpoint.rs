@@ -18,7 +18,7 @@ use arc_swap::ArcSwapOption;
 
 use super::endpoint_policy::EndpointPolicy;
 use super::tls::{ClientConfigs, UpstreamTls};
-use crate::shares::Share;
+use crate::tenancy::shares::Share;
 
 /// The value of `ejected_until_ms` while an endpoint fails its health checks.
 const UNTIL_CHECK_PASSES: u64 = u64::MAX;

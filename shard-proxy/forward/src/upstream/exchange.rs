@@ -21,16 +21,16 @@ use super::endpoint::InFlight;
 use super::keep_alive;
 use super::pool::EndpointConnection;
 use super::pool::login::{Login, Logins};
-use crate::buffers::{poll_receive, release};
+use crate::base::buffers::{poll_receive, release};
+use crate::base::reuse::{FreeList, Reusable, ReusedRc};
 use crate::headers::KEEP_ALIVE;
-use crate::http1::{
+use crate::protocol::http1::{
     BodyError, Decoder, Framing, HeadError, HeadLimits, Length, Malformed, MessageWriter, Search,
     WriteError, has_body, parse_response, write_request,
 };
-use crate::pipe::Pipe;
-use crate::receive::poll_body;
-use crate::request_body::{Progress, RequestBody};
-use crate::reuse::{FreeList, Reusable, ReusedRc};
+use crate::protocol::pipe::Pipe;
+use crate::protocol::receive::poll_body;
+use crate::protocol::request_body::{Progress, RequestBody};
 
 pub(crate) use self::switch::SwitchedEndpoint;
 pub(super) use self::switch::switch;
@@ -308,7 +308,7 @@ impl ExchangeBody {
         let is_sent = exchange.borrow().request.is_none();
         let upload = (!is_sent).then(|| {
             let upload = complete_upload(exchange.clone(), progress);
-            crate::scheduler::spawn(upload).abort_handle()
+            crate::tenancy::scheduler::spawn(upload).abort_handle()
         });
         Self { exchange, upload }
     }

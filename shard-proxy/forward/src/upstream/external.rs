@@ -13,7 +13,7 @@ use super::choose::{Endpoints, Place};
 use super::endpoint::Endpoint;
 use super::tls::UpstreamTls;
 use super::{BackendHandle, Backends};
-use crate::shares::Share;
+use crate::tenancy::shares::Share;
 
 impl Backends {
     /// `None` unless the URL uses https with a public certificate, so that a tenant cannot reach the Services of others with it. The

@@ -19,9 +19,9 @@ use super::choose::Endpoints;
 use super::endpoint::{Endpoint, now_ms};
 use super::message::{convert_to_http2, receive};
 use super::{BackendHandle, Backends, Pools, Reuse};
-use crate::policy_events::{Event, Events};
-use crate::quota::{Quota, QuotaPart};
-use crate::request_body::{Buffer, RequestBody};
+use crate::base::policy_events::{Event, Events};
+use crate::protocol::request_body::{Buffer, RequestBody};
+use crate::tenancy::quota::{Quota, QuotaPart};
 
 /// Time between two searches for checks that are due.
 const TICK: Duration = Duration::from_millis(250);

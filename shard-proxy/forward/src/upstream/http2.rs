@@ -19,12 +19,12 @@ use super::pool::login::logs_in;
 use super::pool::{Pools, Reuse};
 use super::shared::{Needs, OPENINGS_MAX, StreamPermit, WINDOW_BYTES_MIN};
 use super::upload::Upload;
-use crate::config::RESPONSE_LINES_MAX;
-use crate::grpc::cause_of_reset;
+use crate::base::config::RESPONSE_LINES_MAX;
 use crate::headers;
-use crate::http1::{HeadError, Length, expects_body};
-use crate::http2::{Error, Head, Reason, ReceivedBody, Receiver, list_bytes};
-use crate::request_body::RequestBody;
+use crate::protocol::grpc::cause_of_reset;
+use crate::protocol::http1::{HeadError, Length, expects_body};
+use crate::protocol::http2::{Error, Head, Reason, ReceivedBody, Receiver, list_bytes};
+use crate::protocol::request_body::RequestBody;
 
 impl Pools {
     /// Sends on a shared connection. Takes `body` when it begins to send.

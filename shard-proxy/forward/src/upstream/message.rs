@@ -10,8 +10,8 @@ use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{Headers, Response};
 
 use super::outcome::EndpointResponse;
-use crate::cause::Cause;
-use crate::request_body::Buffer;
+use crate::base::cause::Cause;
+use crate::protocol::request_body::Buffer;
 
 /// Makes the host a part of the target (RFC 9113 section 8.3.1).
 pub(crate) fn convert_to_http2(parts: &mut Parts) -> Result<(), Cause> {

@@ -18,7 +18,7 @@ pub(super) async fn outliving<C: 'static>(
 ) -> Result<C, OpenError> {
     let (endpoint, probe) = (Arc::clone(&in_flight.endpoint), in_flight.probe);
     let (sender, receiver) = oneshot::channel();
-    crate::scheduler::spawn(async move {
+    crate::tenancy::scheduler::spawn(async move {
         match sender.send(opening.await) {
             Err(Ok(connection)) => keep(connection),
             Err(Err(OpenError::Connect(error))) if endpoint.connect_failed(probe) => {

@@ -14,10 +14,10 @@ use super::endpoint::InFlight;
 use super::exchange::{ExchangeBody, ExchangeError, SwitchedEndpoint};
 use super::shared::StreamPermit;
 use super::upload::Upload;
-use crate::cause::Cause;
-use crate::http1::BodyError;
-use crate::http2::{HeldBytes, ReceivedBody};
-use crate::pipe::Pipe;
+use crate::base::cause::Cause;
+use crate::protocol::http1::BodyError;
+use crate::protocol::http2::{HeldBytes, ReceivedBody};
+use crate::protocol::pipe::Pipe;
 
 /// The response of an endpoint. Its body is still being received.
 pub(crate) struct EndpointResponse {

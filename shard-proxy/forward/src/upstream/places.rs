@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use super::BackendHandle;
-use crate::quota::{Quota, QuotaPart};
+use crate::tenancy::quota::{Quota, QuotaPart};
 
 /// Copies in flight to one backend, for the whole shard. Mirrors are often test systems, which may be slow or hang.
 const COPIES_MAX: usize = 256;

@@ -30,12 +30,12 @@ use super::proxy_header::Addresses;
 use super::resolve::Resolver;
 use super::shared::SharedConnections;
 use super::tls::{ApplicationProtocol, ClientConfigs};
-use crate::config::ForwardConfig;
-use crate::log_pause::LogPause;
-use crate::quota::Quota;
-use crate::shares::OpenShare;
-use crate::stats::WorkerStats;
-use crate::transport::Transport;
+use crate::base::config::ForwardConfig;
+use crate::base::log_pause::LogPause;
+use crate::base::stats::WorkerStats;
+use crate::protocol::transport::Transport;
+use crate::tenancy::quota::Quota;
+use crate::tenancy::shares::OpenShare;
 
 /// Minimum time between two warnings of a worker about its connections.
 const WARNING_PAUSE: Duration = Duration::from_secs(10);

@@ -7,7 +7,7 @@ use super::endpoint::InFlight;
 use super::pool::{ConnectionPermit, EndpointConnection, Pools};
 use super::proxy_header::Addresses;
 use super::tls::ApplicationProtocol;
-use crate::transport::Transport;
+use crate::protocol::transport::Transport;
 
 /// A connection to an endpoint that is never reused. It counts against the endpoint's limit, and for load balancing it is
 /// one request.

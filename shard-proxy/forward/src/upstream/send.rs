@@ -17,9 +17,9 @@ use super::outcome::{EndpointBody, EndpointResponse, SendError};
 use super::pool::login::{Logins, logs_in, offers_login};
 use super::pool::{EndpointConnection, Pools, Reuse};
 use super::tls::ApplicationProtocol;
-use crate::config::RESPONSE_LINES_MAX;
-use crate::http1::{HeadLimits, Spelling};
-use crate::request_body::RequestBody;
+use crate::base::config::RESPONSE_LINES_MAX;
+use crate::protocol::http1::{HeadLimits, Spelling};
+use crate::protocol::request_body::RequestBody;
 
 impl Pools {
     /// Sends a request to an endpoint, on an idle connection if `reuse` permits one. A connection

@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 
 use super::endpoint::{Endpoint, PATIENCE_MIN};
 use super::tls::ClientConfigs;
-use crate::http2::Link;
+use crate::protocol::http2::Link;
 
 /// Requests on one connection at most, also when the endpoint allows more: past it another is opened, so that one
 /// connection's flow control and one lost packet hold up so many.

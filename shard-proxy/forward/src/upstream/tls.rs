@@ -22,11 +22,13 @@ use tokio_rustls::TlsConnector;
 use super::connect_error::ConnectError;
 use super::unverified::AnyCertificate;
 use super::verifier::EndpointVerifier;
-use crate::credentials::{Authorities, Credentials, StoredCertificate, are_same, system_roots};
-use crate::log_pause::LogPause;
-use crate::peer_certificate::plain_reason;
-use crate::tcp_socket::TcpSocket;
-use crate::transport::Transport;
+use crate::base::log_pause::LogPause;
+use crate::protocol::credentials::{
+    Authorities, Credentials, StoredCertificate, are_same, system_roots,
+};
+use crate::protocol::peer_certificate::plain_reason;
+use crate::protocol::tcp_socket::TcpSocket;
+use crate::protocol::transport::Transport;
 
 /// Time between two warnings about the handshakes with one backend.
 const LOG_PAUSE: Duration = Duration::from_secs(60);

@@ -7,9 +7,9 @@ use std::task::Poll;
 use tokio::task::JoinHandle;
 
 use super::shared::StreamPermit;
-use crate::http2::{BodySender, SendHalf, Sender};
-use crate::request_body::{Progress, RequestBody};
-use crate::reuse::ReusedRc;
+use crate::base::reuse::ReusedRc;
+use crate::protocol::http2::{BodySender, SendHalf, Sender};
+use crate::protocol::request_body::{Progress, RequestBody};
 
 /// The task that sends the rest of a request. Dropping this cancels the request.
 pub(crate) struct Upload(Option<Box<Running>>);
@@ -38,7 +38,7 @@ impl Upload {
             return Self(None);
         }
         let permit = Rc::clone(permit);
-        let task = crate::scheduler::spawn(async move {
+        let task = crate::tenancy::scheduler::spawn(async move {
             poll_fn(|cx| sender.poll(cx, &stream)).await;
             if !stream.has_received_all() {
                 permit.uploaded();
@@ -56,7 +56,7 @@ impl Upload {
         }) = self.0.take().map(|running| *running)
             && !task.is_finished()
         {
-            crate::scheduler::spawn(async move {
+            crate::tenancy::scheduler::spawn(async move {
                 tokio::select! {
                     biased;
                     _ = &mut task => {}

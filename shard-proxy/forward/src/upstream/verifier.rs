@@ -10,8 +10,8 @@ use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
-use crate::credentials::Authorities;
-use crate::peer_certificate::{PeerChain, Role, explained};
+use crate::protocol::credentials::Authorities;
+use crate::protocol::peer_certificate::{PeerChain, Role, explained};
 
 /// Accepts a trusted certificate that has one of `names`. Without `names`, it must have the server name of the handshake.
 ///

@@ -15,9 +15,9 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore};
 
 use super::{BackendHandle, Backends};
-use crate::cause::Cause;
-use crate::quota::Quota;
-use crate::scheduler::with_current;
+use crate::base::cause::Cause;
+use crate::tenancy::quota::Quota;
+use crate::tenancy::scheduler::with_current;
 
 /// Requests that can wait for one backend.
 const HELD_MAX: usize = 100;

@@ -10,10 +10,10 @@ use std::time::Duration;
 use api::TenantId;
 use bytes::BytesMut;
 
-use crate::config::ForwardConfig;
-use crate::http2::{Driver, Error, Link, Role, Settings};
-use crate::tcp_state::{TcpProbe, keep_alive};
-use crate::transport::Transport;
+use crate::base::config::ForwardConfig;
+use crate::protocol::http2::{Driver, Error, Link, Role, Settings};
+use crate::protocol::tcp_state::{TcpProbe, keep_alive};
+use crate::protocol::transport::Transport;
 use crate::upstream::connect_error::{ConnectError, OpenError};
 use crate::upstream::endpoint::Endpoint;
 use crate::upstream::pool::Pools;
@@ -61,7 +61,7 @@ impl Pools {
         let streams = Streams::new(Rc::clone(&link), peer);
         let (pools, label) = (Rc::clone(self), Arc::clone(&endpoint.label));
         // In the turns of the current tenant: a tenant's backend can send frames without any request.
-        crate::scheduler::spawn(async move {
+        crate::tenancy::scheduler::spawn(async move {
             match run(driver, &link, probe, pools.config()).await {
                 Ok(()) => {}
                 Err(Error::Limit(limit)) if pools.may_warn() => {

@@ -1,0 +1,16 @@
+//! Entry points for fuzzing. Not part of the API.
+
+/// Reads the server name of a ClientHello. It must be the one that rustls finds.
+pub fn hello(bytes: &[u8]) {
+    crate::downstream::connection::compare_server_names(bytes);
+}
+
+/// Decodes and applies the answers of a processor.
+pub fn processor(bytes: &[u8]) {
+    crate::request::processor::fuzz(bytes);
+}
+
+/// Reads the frames and the fields of an HTTP/3 stream.
+pub fn http3(bytes: &[u8]) {
+    crate::protocol::http3::fuzz(bytes);
+}

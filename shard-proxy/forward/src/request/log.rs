@@ -1,0 +1,222 @@
+//! The access log: one line for each request and each tunnel, target `access`.
+
+mod line;
+
+use std::borrow::Borrow;
+use std::error::Error;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use api::{ObjectKey, RouteKey};
+use http::StatusCode;
+
+pub(crate) use self::line::{Line, X_REQUEST_ID};
+use crate::base::cause::{Cause, ConnectionCause};
+use crate::base::stats::KnownMethod;
+use crate::state::context::{Client, Connection, Worker};
+use crate::state::gateway::Gateway;
+
+/// The record of a tunnel. Dropping it writes the log line and counts the tunnel's failure, if it has one.
+pub(crate) struct TunnelRecord<'a> {
+    client: &'a Client,
+    started: Instant,
+    pub(crate) cause: Option<ConnectionCause>,
+    bytes_received: u64,
+    bytes_sent: u64,
+    /// Only set if connections are logged.
+    pub(crate) line: Option<Box<TunnelLine>>,
+    /// The line of the request that has opened the tunnel. It is logged instead of `line`.
+    request: Option<Box<Line>>,
+}
+
+/// Fields that only the log needs.
+#[derive(Default)]
+pub(crate) struct TunnelLine {
+    pub(crate) server_name: Option<String>,
+    pub(crate) route: Option<(RouteKey, u16)>,
+    pub(crate) upstream: Option<Arc<str>>,
+}
+
+impl<'a> TunnelRecord<'a> {
+    pub(crate) fn new(client: &'a Client) -> Self {
+        let guest = client.state.tunnel_guest.get().map(AsRef::as_ref);
+        client
+            .socket
+            .gateway
+            .count(guest, |traffic| traffic.tunnel_begun(client.worker.index));
+        client.state.request_begun();
+        Self {
+            client,
+            started: Instant::now(),
+            cause: None,
+            bytes_received: 0,
+            bytes_sent: 0,
+            line: client.worker.logs_access().then(Box::default),
+            request: None,
+        }
+    }
+
+    /// For a request that has switched its connection to another protocol. The request ends now; its line in the log is written when the
+    /// tunnel ends, and contains the whole duration.
+    pub(crate) fn upgraded(
+        client: &'a Client,
+        started: Instant,
+        request: Option<Box<Line>>,
+    ) -> Self {
+        let mut record = Self::new(client);
+        record.started = started;
+        record.line = None;
+        record.request = request;
+        record
+    }
+
+    /// Counts bytes from the client and to it.
+    pub(crate) fn passed(&mut self, received: u64, sent: u64) {
+        let Client {
+            worker,
+            socket,
+            state,
+            ..
+        } = self.client;
+        let guest = state.tunnel_guest.get().map(AsRef::as_ref);
+        socket.gateway.count(guest, |traffic| {
+            traffic.tunnel_passed(worker.index, received, sent);
+        });
+        crate::tenancy::scheduler::with_current(|queue| queue.count_bytes(received, sent));
+        self.bytes_received += received;
+        self.bytes_sent += sent;
+    }
+}
+
+impl Drop for TunnelRecord<'_> {
+    fn drop(&mut self) {
+        self.client.state.request_ended(Instant::now());
+        if self.client.state.is_cut_off() {
+            self.cause.get_or_insert(ConnectionCause::TunnelDrained);
+        }
+        if let Some(cause) = self.cause {
+            self.client.worker.stats.connection_failed(cause);
+        }
+        if let Some(line) = self.request.take() {
+            tracing::info!(
+                target: "access",
+                gateway = self.client.socket.gateway.label,
+                peer = %line.peer,
+                method = %line.method,
+                host = line.host,
+                path = line.path,
+                route = line.route.as_ref().map(route_name),
+                upstream = line.upstream.as_deref(),
+                status = StatusCode::SWITCHING_PROTOCOLS.as_u16(),
+                flag = self.cause.map(ConnectionCause::flag),
+                bytes_received = self.bytes_received,
+                bytes = self.bytes_sent,
+                retries = line.retries,
+                took_us = micros(self.started.elapsed()),
+                tenant = &*self.client.state.tenant().label,
+                trace_id = line.trace.map(|trace| tracing::field::display(trace.trace_id)),
+                span_id = line.trace.map(|trace| tracing::field::display(trace.span_id)),
+                protocol = line.protocol,
+                user = line.user.as_deref(),
+                request_id = line.request_id.as_deref(),
+                user_agent = line.user_agent.as_deref(),
+                headers = line.headers.as_ref().map(tracing::field::display),
+                "request"
+            );
+        }
+        let Some(line) = self.line.take() else { return };
+        tracing::info!(
+            target: "access",
+            gateway = self.client.socket.gateway.label,
+            peer = %self.client.peer,
+            server_name = line.server_name,
+            route = line.route.as_ref().map(route_name),
+            upstream = line.upstream.as_deref(),
+            flag = self.cause.map(ConnectionCause::flag),
+            bytes_received = self.bytes_received,
+            bytes = self.bytes_sent,
+            took_us = micros(self.started.elapsed()),
+            tenant = &*self.client.state.tenant().label,
+            "tunnel"
+        );
+    }
+}
+
+pub(crate) fn route_name((route, rule): &(impl Borrow<RouteKey>, u16)) -> String {
+    let route = route.borrow();
+    if let Some(ingress) = api::ingress::source_name(&route.name) {
+        return ["Ingress/", &route.namespace, "/", ingress].concat();
+    }
+    // `concat` and `format!` need more instructions, and each logged request calls this.
+    let bytes = route.namespace.len() + route.name.len() + "/ rules[65535]".len();
+    let mut name = String::with_capacity(bytes);
+    name.push_str(&route.namespace);
+    name.push('/');
+    name.push_str(&route.name);
+    name.push_str(" rules[");
+    name.push_str(itoa::Buffer::new().format(*rule));
+    name.push(']');
+    name
+}
+
+pub(crate) fn policy_name(policy: &ObjectKey) -> String {
+    match api::ingress::source_name(&policy.name) {
+        Some(ingress) => format!("Ingress/{}/{ingress}", policy.namespace),
+        None => format!("{}/{}/{}", policy.kind, policy.namespace, policy.name),
+    }
+}
+
+pub(crate) fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// Counts and logs a connection that the proxy ended or did not serve.
+pub(crate) fn connection_failed(
+    worker: &Worker,
+    gateway: &Gateway,
+    peer: SocketAddr,
+    cause: ConnectionCause,
+    error: Option<&(dyn Error + 'static)>,
+) {
+    worker.stats.connection_failed(cause);
+    if !worker.logs_access() || !cause.is_logged() {
+        tracing::debug!(gateway = gateway.label, %peer, flag = cause.flag(), error, "connection failed");
+        return;
+    }
+    tracing::info!(target: "access", gateway = gateway.label, %peer, flag = cause.flag(), error, "connection");
+}
+
+/// Counts and logs a request whose head the parser has refused.
+pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
+    let Connection {
+        gateway, worker, ..
+    } = connection;
+    worker.stats.refused(cause);
+    gateway.own.count_request(worker.index, None, false);
+    connection.queue.count_request();
+    connection
+        .queue
+        .tenant
+        .stats
+        .of_worker(worker.index)
+        .client_errors
+        .fetch_add(1, Relaxed);
+    worker
+        .stats
+        .durations
+        .of_requests(KnownMethod::OTHER, connection.tls, cause.status())
+        .record(Duration::ZERO);
+    if worker.logs_access() {
+        tracing::info!(
+            target: "access",
+            gateway = gateway.label,
+            peer = %connection.peer,
+            status = cause.status().as_u16(),
+            flag = cause.flag(),
+            tenant = &*connection.queue.tenant.label,
+            "request"
+        );
+    }
+}

@@ -1,0 +1,144 @@
+//! Selects the rule for a request.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use api_snapshot::tenancy::Sharing;
+use shard_proxy_table::head::request::Parts;
+pub(super) use shard_proxy_table::message::target::normal_path;
+use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule};
+
+use super::filter::FilteredPath;
+use crate::GatewayTable;
+use crate::base::cause::Cause;
+use crate::state::context::Connection;
+use crate::upstream::BackendHandle;
+
+/// The rule for a request. It borrows nothing from the request.
+pub(super) struct Routed {
+    pub(super) rule: Arc<Rule<BackendHandle>>,
+    /// Position of the match in the rule.
+    pub(super) match_index: u16,
+    pub(super) path: FilteredPath,
+    /// Policies that apply to the request. Nearly always none.
+    pub(super) policies: Option<Arc<Policies<BackendHandle>>>,
+}
+
+impl Routed {
+    /// Whether the request has no step, and can go straight to its backend.
+    #[inline]
+    pub(super) fn is_plain(&self, table: &GatewayTable) -> bool {
+        self.policies.is_none()
+            && self.rule.steps.is_empty()
+            && self.rule.extensions().is_none()
+            && table.logins().is_none()
+    }
+}
+
+/// Finds the rule by host (lower-case, without port), path, method, headers, query and body.
+#[inline]
+pub(super) fn route(
+    connection: &Connection,
+    table: &GatewayTable,
+    parts: &Parts,
+    host: &str,
+    body: Option<&BodyView<'_>>,
+) -> Result<Routed, Cause> {
+    let path = normal_path(parts)?;
+    let mut view = RequestView {
+        host,
+        path: &path.text,
+        query: parts.uri.query(),
+        method: &parts.method,
+        headers: &parts.headers,
+        body,
+    };
+
+    let asked = table.preflight(connection.listener_port, &view);
+    if let Some(method) = &asked {
+        view.method = method;
+    }
+    let (listener, found) = match table.route(connection.listener_port, &view) {
+        // The host can belong to another member of the shared address, and clients reuse a connection for all names of its certificate.
+        Outcome::NoListener if connection.socket.is_member && connection.tls => {
+            connection.retire();
+            return Err(Cause::Misdirected);
+        }
+        Outcome::NoListener => return Err(Cause::NoListener),
+        Outcome::NoRoute { listener } => (listener, None),
+        Outcome::Matched(found) => (found.listener, Some(found)),
+    };
+    let form = table
+        .path_form(
+            connection.listener_port,
+            &view,
+            &parts.uri,
+            &path,
+            found.as_ref(),
+        )
+        .map_err(|_| Cause::AmbiguousPath)?;
+    check_listener(connection, table, listener, host)?;
+    let found = found.ok_or(Cause::NoRoute)?;
+    Ok(Routed {
+        rule: Arc::clone(found.rule),
+        match_index: found.index,
+        policies: table.policies(&listener.key, Some(found.rule)).cloned(),
+        path: FilteredPath {
+            prefix: found.prefix().map(str::len),
+            rewritten: None,
+            form,
+            normalised: match path.text {
+                Cow::Owned(path) => Some(path),
+                Cow::Borrowed(_) => None,
+            },
+        },
+    })
+}
+
+/// Fails if the TLS handshake of the connection is not valid for a listener.
+#[inline]
+pub(super) fn check_listener(
+    connection: &Connection,
+    table: &GatewayTable,
+    listener: &Listener,
+    host: &str,
+) -> Result<(), Cause> {
+    if connection.tls {
+        let server_name = connection.server_name.as_deref().unwrap_or_default();
+        if table.is_misdirected(connection.listener_port, server_name, host, listener) {
+            return Err(Cause::Misdirected);
+        }
+        if let Some(sharing) = table.spec().and_then(|spec| spec.sharing.as_ref())
+            && listener.spec.hostname.as_deref() != Some(host)
+        {
+            check_member(connection, sharing, host)?;
+        }
+        // The validation can have changed since the handshake.
+        let validation = listener.spec.client_validation.as_ref();
+        let socket = &connection.socket;
+        if !socket.accepts(&connection.terminated_tls, validation) {
+            connection.retire();
+            return Err(Cause::Misdirected);
+        }
+    }
+    Ok(())
+}
+
+/// Fails if another member of the shared address has a more specific hostname. Clients reuse a connection for all names of its certificate.
+#[inline(never)]
+fn check_member(connection: &Connection, sharing: &Sharing, host: &str) -> Result<(), Cause> {
+    let own = &connection.gateway.key;
+    let member =
+        connection
+            .worker
+            .members
+            .find_at(sharing.front().unwrap_or(own), &connection.socket, host);
+    if member.is_ok_and(|member| member.is_none_or(|member| member.gateway.key == *own)) {
+        return Ok(());
+    }
+    // The member is newer than the connection, so no request for its server name can succeed.
+    if connection.server_name.as_deref() == Some(host) {
+        connection.retire();
+    }
+    Err(Cause::Misdirected)
+}

@@ -1,0 +1,325 @@
+//! A connection that carries HTTP, and what its tenant permits it.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::net::{IpAddr, SocketAddr};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use http::{HeaderValue, Version};
+use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{AsValue, response};
+
+use super::{Client, ConnectionState, Phase, Socket, TerminatedTls, Worker};
+use crate::base::config::ForwardConfig;
+use crate::headers::ForwardedHeaders;
+use crate::host;
+use crate::protocol::http1_connection::Http1Connection;
+use crate::protocol::streams::Streams;
+use crate::state::gateway::Gateway;
+use crate::tenancy::budget::Limit;
+use crate::tenancy::guests::Guest;
+use crate::tenancy::quota::{Quota, QuotaPart};
+use crate::tenancy::scheduler::TenantQueue;
+use crate::upstream::Logins;
+
+/// When a tenant gets more shards, its connections end after this time, in which the EndpointSlices change.
+const RECONNECT_AFTER: Duration = Duration::from_secs(3);
+/// They end at random within this further time, so that their handshakes are spread.
+const RECONNECT_WITHIN: Duration = Duration::from_secs(7);
+
+/// The HTTP version of a connection, with its state.
+#[derive(Clone)]
+pub(crate) enum Protocol {
+    Http1(Rc<Http1Connection>),
+    /// HTTP/2 or HTTP/3.
+    Multiplexed(Rc<Streams>),
+}
+
+/// Why a request is refused before it is routed.
+#[derive(Clone, Copy)]
+pub(crate) enum Refusal {
+    Limit(Limit),
+    /// The HTTP/2 connection belongs to another tenant of the shared address.
+    OtherTenant,
+}
+
+/// A connection that carries HTTP, as its requests see it.
+pub(crate) struct Connection {
+    pub(crate) worker: Rc<Worker>,
+    pub(crate) gateway: Arc<Gateway>,
+    pub(crate) listener_port: u16,
+    pub(crate) public_port: u16,
+    pub(crate) peer: SocketAddr,
+    peer_text: OnceCell<Box<str>>,
+    pub(crate) tls: bool,
+    /// Server name of the TLS handshake, lower-case.
+    pub(crate) server_name: Option<Box<str>>,
+    pub(crate) forwarded: ForwardedHeaders,
+    pub(crate) protocol: Protocol,
+    pub(crate) socket: Rc<Socket>,
+    pub(crate) state: Rc<ConnectionState>,
+    pub(crate) terminated_tls: TerminatedTls,
+    /// Set if this is the view of a guest.
+    pub(crate) guest: Option<Arc<Guest>>,
+    /// The settings of the shard, with those of the tenant's budget.
+    pub(crate) config: Arc<ForwardConfig>,
+    pub(crate) queue: Rc<TenantQueue>,
+    /// The first request after this time is the last one.
+    retires_at: Cell<Instant>,
+    /// The last value of [`crate::tenancy::budget::Account::reconnects`].
+    reconnects: Cell<u32>,
+    /// On a shared address: why the member's tenant cannot have this connection.
+    refusal: Cell<Option<Refusal>>,
+    pub(super) views: OnceCell<Box<Views>>,
+}
+
+/// The cached [`Connection`] of the last member and of the last guest.
+#[derive(Default)]
+pub(super) struct Views {
+    /// On a shared address without TLS.
+    member: RefCell<Option<Rc<Connection>>>,
+    pub(super) guest: RefCell<Option<Rc<Connection>>>,
+}
+
+impl Connection {
+    /// `tls` is set for connections within TLS, with the server name if the client sent one. `config` is from [`Client::config`].
+    pub(crate) fn new(
+        client: &Client,
+        config: Arc<ForwardConfig>,
+        tls: Option<Option<String>>,
+        protocol: Protocol,
+    ) -> Rc<Self> {
+        Self::with_guest(client, config, tls, protocol, None)
+    }
+
+    pub(super) fn with_guest(
+        client: &Client,
+        config: Arc<ForwardConfig>,
+        tls: Option<Option<String>>,
+        protocol: Protocol,
+        guest: Option<Arc<Guest>>,
+    ) -> Rc<Self> {
+        let Client { worker, socket, .. } = client;
+        let queue = match &guest {
+            Some(guest) => worker.scheduler.queue(&guest.tenant),
+            None => worker.scheduler.queue(&socket.gateway.tenant.load()),
+        };
+        let age = config.connection_age_max - worker.random_part(config.connection_age_max / 10);
+        Rc::new(Self {
+            gateway: Arc::clone(&socket.gateway),
+            listener_port: socket.listener_port,
+            public_port: socket.public_port,
+            peer: client.peer,
+            peer_text: OnceCell::new(),
+            tls: tls.is_some(),
+            forwarded: ForwardedHeaders {
+                client: header_value(client.peer.ip()),
+                port: socket.public_port,
+                is_https: tls.is_some(),
+            },
+            server_name: tls.flatten().map(String::into_boxed_str),
+            protocol,
+            worker: Rc::clone(worker),
+            socket: Rc::clone(socket),
+            state: Rc::clone(&client.state),
+            terminated_tls: client.terminated_tls.clone(),
+            guest,
+            retires_at: Cell::new(Instant::now() + age),
+            reconnects: Cell::new(queue.tenant.account.reconnects.load(Ordering::Relaxed)),
+            refusal: Cell::new(None),
+            views: OnceCell::new(),
+            config,
+            queue,
+        })
+    }
+
+    /// The connection without its protocol.
+    pub(crate) fn client(&self) -> Client {
+        Client {
+            worker: Rc::clone(&self.worker),
+            socket: Rc::clone(&self.socket),
+            peer: self.peer,
+            state: Rc::clone(&self.state),
+            terminated_tls: self.terminated_tls.clone(),
+        }
+    }
+
+    /// The connection as the Gateway of a request sees it. On a shared address without TLS, the host of each request selects the Gateway.
+    #[inline]
+    pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Rc<Self> {
+        let member = (self.gateway.is_front() && !self.tls).then(|| self.for_member(parts));
+        member.flatten().unwrap_or_else(|| Rc::clone(self))
+    }
+
+    fn for_member(&self, parts: &Parts) -> Option<Rc<Self>> {
+        let authority = host::authority(parts)?;
+        let member = self
+            .worker
+            .members
+            .find(&self.socket, &host::matched(authority.as_value())?)?;
+        let mut last = self.views.get_or_init(Box::default).member.borrow_mut();
+        // Concurrent streams share the task and the socket, so one tenant would pay for the bytes of the other.
+        let is_other_tenant = |last: &Rc<Self>| {
+            !Arc::ptr_eq(&last.gateway.tenant.load(), &member.gateway.tenant.load())
+                || self.state.has_request_tenant.get()
+                    && !Arc::ptr_eq(&last.gateway, &member.gateway)
+        };
+        if self.is_multiplexed() && last.as_ref().is_some_and(is_other_tenant) {
+            let refusing = Self::new(
+                &self.client(),
+                Arc::clone(&self.config),
+                None,
+                self.protocol.clone(),
+            );
+            refusing.refusal.set(Some(Refusal::OtherTenant));
+            return Some(refusing);
+        }
+        if last.as_ref().is_some_and(is_other_tenant) {
+            self.mark_mixed();
+        }
+        last.take_if(|last| !Arc::ptr_eq(&last.gateway, &member.gateway));
+        let connection = last.get_or_insert_with(|| {
+            let (client, admitted) = self.client().transfer_to_member(member);
+            let connection = Self::new(&client, client.config(), None, self.protocol.clone());
+            connection.retires_at.set(self.retires_at.get());
+            connection
+                .refusal
+                .set(admitted.err().map(|refused| Refusal::Limit(refused.limit)));
+            connection
+        });
+        Some(Rc::clone(connection))
+    }
+
+    /// Checks whether the connection can carry a request, and makes the request its last one if it is old.
+    #[inline]
+    pub(crate) fn begin_request(&self, now: Instant) -> Result<(), Refusal> {
+        let account = &self.queue.tenant.account;
+        let reconnects = account.reconnects.load(Ordering::Relaxed);
+        if self.reconnects.replace(reconnects) != reconnects {
+            let soon = now + RECONNECT_AFTER + self.worker.random_part(RECONNECT_WITHIN);
+            self.retires_at.update(|at| at.min(soon));
+        }
+        if now >= self.retires_at.get() || self.refusal.get().is_some() {
+            self.retire();
+        }
+        self.refusal.get().map_or(Ok(()), Err)
+    }
+
+    /// Admits or refuses a request. After `Ok(true)`, it counts as in flight, and [`crate::tenancy::budget::Account::end_request`] must follow.
+    #[inline]
+    pub(crate) fn admit_request(&self, now: Instant) -> Result<bool, Limit> {
+        let account = &self.queue.tenant.account;
+        // The budget comes first: what it refuses must not count as demand for more shards.
+        let is_counted = account.admit_request(now)?;
+        if self.queue.is_overloaded() {
+            if is_counted {
+                account.end_request();
+            }
+            return Err(account.refuse(Limit::FairShare));
+        }
+        Ok(is_counted)
+    }
+
+    /// An empty part of a quota, for a namespace of its tenant.
+    pub(crate) fn part_of(&self, quota: &Arc<Quota>, namespace: &str) -> QuotaPart {
+        quota
+            .part(namespace)
+            .of_tenant(self.queue.tenant.id.clone())
+    }
+
+    /// What stands for the namespace in quotas where the route is not at hand. All namespaces of a guest count as one there.
+    pub(crate) fn quota_owner(&self) -> &str {
+        self.guest
+            .as_ref()
+            .map_or(&self.gateway.key.namespace, |guest| &guest.tenant.label)
+    }
+
+    /// Makes the client open a new connection, by `Connection: close` or GOAWAY. Requests in progress continue.
+    pub(crate) fn retire(&self) {
+        self.state.must_end.set(true);
+        if let Protocol::Multiplexed(streams) = &self.protocol {
+            streams.retire();
+        }
+    }
+
+    /// Whether the client must open a new connection for its next request.
+    pub(crate) fn is_ending(&self) -> bool {
+        self.worker.phase.get() != Phase::Serving
+            || self.gateway.is_removed()
+            // A front leaves a shard before its members do.
+|| (self.socket.is_member && self.socket.has_reached(Phase::Draining))
+|| self.state.must_end.get()
+    }
+
+    /// The address of the client for the log. It is formatted once, because that is slow.
+    pub(crate) fn peer_text(&self) -> &str {
+        self.peer_text
+            .get_or_init(|| match (self.peer, self.forwarded.client.to_str()) {
+                (SocketAddr::V4(peer), Ok(ip)) => {
+                    [ip, ":", itoa::Buffer::new().format(peer.port())]
+                        .concat()
+                        .into()
+                }
+                _ => self.peer.to_string().into(),
+            })
+    }
+
+    /// The HTTP version of a request as its client has sent it. Its head has another one after a conversion, and for HTTP/3.
+    pub(crate) fn version(&self, parts: &Parts) -> Version {
+        match &self.protocol {
+            Protocol::Multiplexed(streams) if streams.are_of_quic => Version::HTTP_3,
+            Protocol::Multiplexed(_) => Version::HTTP_2,
+            Protocol::Http1(_) if parts.version == Version::HTTP_10 => Version::HTTP_10,
+            Protocol::Http1(_) => Version::HTTP_11,
+        }
+    }
+
+    /// [`Connection::version`] for logs, authorizers and processors.
+    pub(crate) fn protocol_name(&self, parts: &Parts) -> &'static str {
+        match self.version(parts) {
+            Version::HTTP_3 => "HTTP/3",
+            Version::HTTP_2 => "HTTP/2",
+            Version::HTTP_10 => "HTTP/1.0",
+            _ => "HTTP/1.1",
+        }
+    }
+
+    pub(crate) fn is_multiplexed(&self) -> bool {
+        matches!(self.protocol, Protocol::Multiplexed(_))
+    }
+
+    /// Forwards an interim response (1xx). Only the task of its request may call this.
+    pub(crate) fn forward_interim(&self, head: &response::Parts) {
+        match &self.protocol {
+            Protocol::Http1(_)
+                if head.status != http::StatusCode::CONTINUE
+                    && !self.config.sends_hints_to_http1 => {}
+            Protocol::Http1(client) => client.queue_interim(head),
+            Protocol::Multiplexed(streams) => streams.queue_interim(head),
+        }
+    }
+
+    /// Where connections with the client's login are kept. A client of HTTP/2 or HTTP/3 has no such place: it can be a proxy for many users.
+    pub(crate) fn logins(&self) -> Option<&Logins> {
+        (!self.is_multiplexed()).then_some(&self.state.logins)
+    }
+}
+
+/// `Display` needs a thousand instructions for an IPv4 address.
+fn header_value(address: IpAddr) -> HeaderValue {
+    let value = match address {
+        IpAddr::V4(address) => {
+            let mut text = String::with_capacity("255.255.255.255.".len());
+            for octet in address.octets() {
+                text.push_str(itoa::Buffer::new().format(octet));
+                text.push('.');
+            }
+            text.pop();
+            HeaderValue::from_str(&text)
+        }
+        IpAddr::V6(address) => HeaderValue::from_str(&address.to_string()),
+    };
+    value.unwrap_or_else(|_| HeaderValue::from_static(""))
+}
