@@ -17,6 +17,7 @@ mod send;
 mod session;
 mod steps;
 mod tenant;
+mod tenant_choice;
 
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -37,6 +38,7 @@ use self::limits::Limits;
 use self::route::{Routed, route};
 use self::send::send;
 use self::steps::{Chain, Passage, Progress, Stop};
+use self::tenant_choice::{TenantChoice, admit_if_tenant_is_known, choose_tenant};
 use crate::base::cause::Cause;
 use crate::base::reuse::Reused;
 use crate::protocol::grpc;
@@ -212,10 +214,7 @@ fn route_request(
             Refusal::Limit(limit) => early(record.refused(limit)),
             Refusal::OtherTenant => early(Cause::Misdirected),
         })?;
-    let has_tenant_by_route = connection.has_tenant_by_route();
-    if !has_tenant_by_route {
-        record.admit().map_err(early)?;
-    }
+    admit_if_tenant_is_known(connection, record).map_err(early)?;
     let body = body.map_err(early)?;
     if let Some(line) = &mut record.line {
         line.upload = body.progress();
@@ -250,45 +249,40 @@ fn route_request(
         && table
             .logins()
             .is_none_or(|logins| !logins.has_path(parts.uri.path()));
-    let mut candidate = None;
-    let tenant_view;
-    let mut connection = connection;
-    if is_matched_at_once || has_tenant_by_route {
-        let routed = route(connection, &table, &parts, &host, None);
-        if has_tenant_by_route {
-            if parts.headers.contains_key(http::header::UPGRADE) {
-                connection.state.upgrade_host.set(Some((*host).into()));
-            }
-            tenant::admit_by_head(
-                connection,
-                &table,
-                (&mut parts, &host),
-                routed.as_ref().ok(),
-                body.progress().as_deref(),
-                record,
-            )?;
-            tenant_view = Rc::clone(&record.connection);
-            connection = &tenant_view;
-        }
-        match routed {
-            _ if !is_matched_at_once => {}
+    let choice = choose_tenant(connection, &table, &mut parts, &host, &body, record)?;
+    let (tenant_view, head_match) = match choice {
+        TenantChoice::ByConnection => (connection, None),
+        TenantChoice::ByHead { ref view, routed } => (view, Some(routed)),
+    };
+    let candidate = if is_matched_at_once {
+        match head_match.unwrap_or_else(|| route(connection, &table, &parts, &host, None)) {
             Ok(routed) if routed.is_plain(&table) => {
                 enter_rule(&routed, record);
-                return prepare(connection, parts, body, &host, routed, None, record.started)
-                    .map(ReadyOrPending::Ready);
+                return prepare(
+                    tenant_view,
+                    parts,
+                    body,
+                    &host,
+                    routed,
+                    None,
+                    record.started,
+                )
+                .map(ReadyOrPending::Ready);
             }
-            Ok(routed) => candidate = Some(routed),
-            Err(Cause::NoRoute) if table.has_policies() => {}
+            Ok(routed) => Some(routed),
+            Err(Cause::NoRoute) if table.has_policies() => None,
             Err(cause) => return Err(early(cause)),
         }
-    }
+    } else {
+        None
+    };
     let request = Sanitized {
         parts,
         body: CheckedBody::new(body),
         host: &host,
         client: forwarded_client.map_or(connection.peer, |address| (address, 0).into()),
     };
-    run_ready_steps(connection, &table, request, candidate, record)
+    run_ready_steps(tenant_view, &table, request, candidate, record)
 }
 
 /// A request whose rule or listener has steps.

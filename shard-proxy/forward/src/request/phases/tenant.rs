@@ -2,10 +2,6 @@
 
 use std::rc::Rc;
 
-use shard_proxy_table::head::request::Parts;
-use shard_proxy_table::step::RequestHead;
-
-use super::filter::FilteredPath;
 use super::route::Routed;
 use super::{Failed, enter_rule};
 use crate::GatewayTable;
@@ -13,38 +9,6 @@ use crate::base::cause::Cause;
 use crate::protocol::request_body::Progress;
 use crate::request::record::{Admission, RequestRecord};
 use crate::state::context::Connection;
-
-/// Admits a request before it can wait for an authorizer or for its body. It belongs to the login whose callback it is, or to the rule that
-/// its head matches, or else to its listener.
-#[inline(never)]
-pub(super) fn admit_by_head(
-    gateway_view: &Rc<Connection>,
-    table: &GatewayTable,
-    (parts, host): (&mut Parts, &str),
-    routed: Option<&Routed>,
-    upload: Option<&Progress>,
-    record: &mut RequestRecord,
-) -> Result<(), Failed> {
-    let login = table
-        .logins()
-        .filter(|logins| logins.has_path(parts.uri.path()))
-        .and_then(|logins| {
-            let mut path = FilteredPath::default();
-            logins.answering(&RequestHead::new(
-                parts,
-                &mut path,
-                gateway_view.peer.ip(),
-                None,
-            ))
-        });
-    // Without a rule, the connection keeps its tenant. Otherwise, each missing favicon would give it a second one.
-    match (login, routed) {
-        (Some(login), _) => record.connection = gateway_view.view_for_namespace(&login.namespace),
-        (None, Some(routed)) => return admit_for_rule(gateway_view, routed, upload, record),
-        (None, None) => set_tenant_of_listener(gateway_view, table, host, record),
-    }
-    record.admit().map_err(|cause| (cause, None))
-}
 
 /// Admits a request for the tenant of a rule. Call it again if a filter of the listener or the body can have changed the rule.
 pub(super) fn admit_for_rule(
@@ -80,7 +44,8 @@ pub(super) fn admit_without_rule(
     record.admit()
 }
 
-fn set_tenant_of_listener(
+/// Passes a request to the tenant that owns the listener for `host`, if there is such a listener.
+pub(super) fn set_tenant_of_listener(
     gateway_view: &Rc<Connection>,
     table: &GatewayTable,
     host: &str,
