@@ -7,22 +7,22 @@ on:
   # From full.yml and release.yml.
   workflow_call:
     inputs:
-      full:
-        description: Run `cargo xtask test --full`
-        type: boolean
-        default: false
+      job:
+        description: A job of `cargo xtask test --full` to run, instead of `cargo xtask test --ci`
+        type: string
+        default: ""
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.workflow }}-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}-${{ inputs.job }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.full && 360 || 110 }}
+    timeout-minutes: ${{ inputs.job && 230 || 110 }}
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -60,12 +60,12 @@ jobs:
       # A cluster needs root, and cannot start in a container.
       - name: Test
         # Below the limit of the job, so that the logs of a test that hangs are uploaded.
-        timeout-minutes: ${{ inputs.full && 340 || 90 }}
+        timeout-minutes: ${{ inputs.job && 210 || 90 }}
         env:
-          FLAG: ${{ inputs.full && '--full' || '' }}
+          JOB: ${{ inputs.job }}
         run: |
           sudo env "PATH=$PATH" "CARGO_HOME=$HOME/.cargo" "RUSTUP_HOME=$HOME/.rustup" "SHARDWAY_CACHE=$SHARDWAY_CACHE" \
-            "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run ${FLAG:+"$FLAG"}
+            "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run ${JOB:+--full --job "$JOB"}
       # The actions that save the cache and upload the logs do not run as root.
       - name: Return the files to the runner
         if: ${{ !cancelled() }}
@@ -73,7 +73,7 @@ jobs:
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         if: failure()
         with:
-          name: failed-tests-${{ github.run_attempt }}
+          name: failed-tests-${{ inputs.job || 'ci' }}-${{ github.run_attempt }}
           path: target/test/failed
           if-no-files-found: ignore
           retention-days: 14

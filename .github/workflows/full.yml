@@ -1,4 +1,4 @@
-# Runs `cargo xtask test --full`, which has most of the tests in a cluster and takes hours.
+# Runs each job of `cargo xtask test --full` on its own runner. In a row, they would exceed the time limit of a runner.
 name: full
 
 on:
@@ -11,6 +11,22 @@ permissions:
 
 jobs:
   full:
+    strategy:
+      fail-fast: false
+      matrix:
+        # A test of xtask compares this list with that of `cargo xtask test --list-jobs`.
+        job:
+          - ci
+          - cluster
+          - faults-1
+          - faults-2
+          - faults-3
+          - conformance
+          - neighbours
+          - suites
+          - local
+          - installation
+          - release
     uses: ./.github/workflows/ci.yml
     with:
-      full: true
+      job: ${{ matrix.job }}

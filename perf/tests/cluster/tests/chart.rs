@@ -334,7 +334,7 @@ fn helm() -> Option<PathBuf> {
             .is_ok_and(|output| output.status.success())
     });
     if helm.is_none() {
-        perf_testing::skip("Helm is not installed; `cargo xtask check` installs it");
+        perf_testing::skip("Helm is not installed; `cargo xtask check --all` installs it");
     }
     helm
 }

@@ -1,4 +1,4 @@
-//! Tests the simulation itself. `cargo xtask test` runs its seeds in a stage of their own.
+//! Tests the simulation itself. `cargo xtask test --ci` runs its seeds in a stage of their own.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::process::{Command, Output};

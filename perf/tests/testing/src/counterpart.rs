@@ -1,4 +1,4 @@
-//! The programs of other projects that tests use. `cargo xtask test` installs them.
+//! The programs of other projects that tests use. `cargo xtask test --ci` installs them.
 
 use std::path::PathBuf;
 
@@ -57,7 +57,7 @@ impl Counterpart {
         let path = std::env::var_os(variable).map(PathBuf::from);
         if path.is_none() {
             let reason = std::env::var(self.error_variable());
-            let reason = reason.unwrap_or_else(|_| "`cargo xtask test` sets it".to_owned());
+            let reason = reason.unwrap_or_else(|_| "`cargo xtask test --ci` sets it".to_owned());
             skip(&format!("{variable} is not set: {reason}"));
         }
         path

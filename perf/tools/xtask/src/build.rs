@@ -1,18 +1,16 @@
 //! The two builds that tests use: all programs without optimisation, and an optimised shard.
 
 mod message;
+mod scope;
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use self::message::Message;
+pub(crate) use self::scope::{HARNESSES, Scope};
 use crate::cache::dependencies::{self, Units};
 use crate::workspace::{build_command, cargo, debug_programs, target};
-
-/// The arguments of cargo that select all programs and all tests. Any other selection of packages could enable other features of
-/// dependencies, and so cause a second build.
-pub(crate) const ALL_TESTS: &[&str] = &["--locked", "--workspace", "--bins", "--tests"];
 
 /// The variable that makes Clippy compile our crates, so that the lints need no build of their own. A command without it would
 /// compile them again.
@@ -31,10 +29,11 @@ pub(crate) fn programs() -> Result<PathBuf, String> {
     Ok(debug_programs())
 }
 
-/// Builds the [`programs`], all tests and all examples. Returns the warnings, also those of crates that were built before.
-pub(crate) fn tests() -> Result<Vec<String>, String> {
+/// Builds the programs and the tests of a scope. Returns the warnings, also those of crates that were built before.
+pub(crate) fn tests(scope: Scope) -> Result<Vec<String>, String> {
     let mut command = cargo();
-    command.arg("build").args(ALL_TESTS).arg("--examples");
+    command.arg("build").args(scope.programs_and_tests());
+    command.args((scope == Scope::Workspace).then_some("--examples"));
     command.envs(WITH_CLIPPY);
     run_with_cache(command, &debug_programs())
 }

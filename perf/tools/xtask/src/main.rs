@@ -58,11 +58,11 @@ enum Task {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
-    /// Run what CI runs: format, lints, all tests on one machine, instruction counts; as root also a real cluster
+    /// Run format, lints, the unit and socket tests, and the main tests with real processes; --ci and --full run more
     Test(test::Options),
     /// Run the inner loop: format, lints, and the unit and socket tests that the changes since its last success can affect
     Check {
-        /// Run all unit and socket tests
+        /// Lint all packages, and run all their unit and socket tests
         #[arg(long)]
         all: bool,
     },
@@ -74,7 +74,7 @@ enum Task {
     },
     /// Check the licences of the dependencies, and look for advisories about them (needs the internet)
     Audit,
-    /// Build the optimised shard of the tests; `test` runs this in the background
+    /// Build the optimised shard of the tests; `test --ci` runs this in the background
     #[command(hide = true)]
     BuildShard,
     /// Generate the Gateway API's types from its CRDs

@@ -5,11 +5,15 @@ use std::fs;
 use std::path::Path;
 
 use super::checkout;
+use crate::build::{HARNESSES, Scope};
 use crate::page;
 use crate::workspace::{member_paths, package_name, root};
 
 /// Their tests read the source of all packages.
 const ALWAYS: &[&str] = &["xtask", "perf-reference"];
+
+/// The filter for all tests.
+pub(super) const ALL: &str = "all()";
 
 /// A member of the workspace.
 pub(super) struct Package {
@@ -57,10 +61,25 @@ pub(super) fn filter(changed: &BTreeSet<String>, packages: &[Package]) -> String
                 terms.insert(term("package", owner));
             }
             // Any package can read examples, CRDs, test data and the chart. A manifest can change the features of all packages.
-            _ => return "all()".to_owned(),
+            _ => return ALL.to_owned(),
         }
     }
     Vec::from_iter(terms).join(" | ")
+}
+
+/// The packages to build after the `changed` paths. A change in the source of the product builds no
+/// harness, as in the first tier of `test`.
+pub(super) fn scope(changed: &BTreeSet<String>, packages: &[Package]) -> Scope {
+    let is_of_harness = |path: &String| {
+        let name = owner(path, packages).map(|at| package_name(&packages[at].path));
+        // The tests of the chart and of its README are in `perf-cluster`.
+        path.starts_with("helm/") || name.is_some_and(|name| HARNESSES.contains(&name.as_str()))
+    };
+    if changed.iter().any(is_of_harness) || filter(changed, packages) == ALL {
+        Scope::Workspace
+    } else {
+        Scope::Product
+    }
 }
 
 /// Whether a path is in the folder of the console's page.
@@ -119,6 +138,26 @@ mod tests {
             assert_eq!(
                 selected(&[&format!("{}/{file}", page::FOLDER)]),
                 "package(operator-console)"
+            );
+        }
+    }
+
+    #[test]
+    fn only_a_change_outside_the_source_of_the_product_builds_the_harnesses() {
+        let packages = packages().unwrap();
+        for (path, expected) in [
+            ("shard-proxy/forward/src/lib.rs", Scope::Product),
+            ("docs/up.md", Scope::Product),
+            ("perf/bench/src/main.rs", Scope::Workspace),
+            ("perf/tests/sim/tests/sim.rs", Scope::Workspace),
+            ("shard-proxy/table/examples/cost.rs", Scope::Workspace),
+            ("helm/shardway/README.md", Scope::Workspace),
+            ("Cargo.lock", Scope::Workspace),
+        ] {
+            assert_eq!(
+                scope(&[path.to_owned()].into(), &packages),
+                expected,
+                "{path}"
             );
         }
     }

@@ -14,6 +14,18 @@ pub(super) const RESULTS: &[&str] = &[
     "perf/results/neighbours.md",
 ];
 
+/// A Markdown file that is not a document: it has the limits of the instruction counts.
+const ACCEPTED_INSTRUCTIONS: &str = "perf/results/instructions.md";
+
+/// The state of the checkout.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Fingerprint {
+    /// The hash of all files that are not documents.
+    pub(super) code: u64,
+    /// The hash of the Markdown files and the pictures of the manual.
+    pub(super) documents: u64,
+}
+
 /// The hash of each file, by its path in the checkout.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Files(BTreeMap<String, u64>);
@@ -34,6 +46,10 @@ pub(super) fn paths() -> Option<Vec<String>> {
     (output.status.success() && !paths.is_empty()).then_some(paths)
 }
 
+fn is_document(path: &str) -> bool {
+    (path.ends_with(".md") && path != ACCEPTED_INSTRUCTIONS) || path.starts_with("docs/images/")
+}
+
 impl Files {
     /// `None` outside a git repository.
     pub(super) fn of_checkout() -> Option<Self> {
@@ -46,15 +62,23 @@ impl Files {
         Some(hashed.collect())
     }
 
-    /// One hash of all files, except those that tests write.
-    pub(super) fn fingerprint(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        for file in &self.0 {
-            if !RESULTS.iter().any(|result| file.0.starts_with(result)) {
-                file.hash(&mut hasher);
+    /// The hashes of all files, except those that tests write.
+    pub(super) fn fingerprint(&self) -> Fingerprint {
+        let (mut code, mut documents) = (DefaultHasher::new(), DefaultHasher::new());
+        for file @ (path, _) in &self.0 {
+            if RESULTS.iter().any(|result| path.starts_with(result)) {
+                continue;
             }
+            file.hash(if is_document(path) {
+                &mut documents
+            } else {
+                &mut code
+            });
         }
-        hasher.finish()
+        Fingerprint {
+            code: code.finish(),
+            documents: documents.finish(),
+        }
     }
 
     /// The paths of changed, new and deleted files.
@@ -102,6 +126,24 @@ mod tests {
         let with_result = files(&[("a.rs", 1), ("perf/results/neighbours.md", 2)]);
         assert_eq!(with_result.fingerprint(), before);
         assert_ne!(files(&[("a.rs", 2)]).fingerprint(), before);
+    }
+
+    #[test]
+    fn a_file_is_either_a_document_or_code() {
+        let empty = files(&[]).fingerprint();
+        for (path, is_document) in [
+            ("README.md", true),
+            ("runbooks/ShardwayNoLeader.md", true),
+            ("api/examples/quickstart/README.md", true),
+            ("docs/images/cpu.svg", true),
+            ("api/examples/quickstart/team-a.yaml", false),
+            ("perf/results/instructions.md", false),
+            ("api/src/lib.rs", false),
+        ] {
+            let now = files(&[(path, 1)]).fingerprint();
+            assert_eq!(now.documents != empty.documents, is_document, "{path}");
+            assert_eq!(now.code == empty.code, is_document, "{path}");
+        }
     }
 
     #[test]

@@ -1,14 +1,46 @@
-//! The stages that only `cargo xtask test --full` runs.
+//! The jobs of `cargo xtask test --full`.
+//!
+//! **Invariants**
+//! - After the common build, each job installs and builds what else it needs, so it can run alone in
+//!   a fresh clone. On two processors, it should take less than 150 minutes.
+//! - A stage exists only in the function of its job, and `--full` runs nothing but jobs.
 
 use std::process::Command;
 
-use super::cluster_lock::{ClusterLock, shared};
+use super::cluster_lock::shared;
 use super::in_cluster::{self, conformance};
 use super::install;
 use super::nextest::Nextest;
-use super::stages::{self, Stages};
+use super::stages;
+use super::tiers::{self, Run};
 use crate::workspace::{self, cargo, debug_programs, root, target};
 use crate::{build, machine, node, setup, suites};
+
+/// A part of `--full` that needs no result of another part.
+pub(super) struct Job {
+    pub(super) name: &'static str,
+    pub(super) description: &'static str,
+    pub(super) run: fn(&mut Run<'_>) -> Result<(), String>,
+}
+
+/// All jobs, in the order of a complete run. `.github/workflows/full.yml` has the same names.
+#[rustfmt::skip] // a table
+pub(super) const JOBS: &[Job] = &[
+    Job { name: "ci",           run: tiers::ci,            description: "all stages of --ci" },
+    Job { name: "cluster",      run: own_clusters,         description: "the tests that start their own cluster" },
+    Job { name: "faults-1",     run: |run| faults(run, 0), description: "a third of the other faults" },
+    Job { name: "faults-2",     run: |run| faults(run, 1), description: "a third of the other faults" },
+    Job { name: "faults-3",     run: |run| faults(run, 2), description: "a third of the other faults" },
+    Job { name: "conformance",  run: conformance_suites,   description: "our conformance tests, and the four reports" },
+    Job { name: "neighbours",   run: neighbours,           description: "other tools beside Shardway" },
+    Job { name: "suites",       run: public_suites,        description: "the public suites" },
+    Job { name: "local",        run: local,                description: "further seeds, documentation tests, the Go modules, observe" },
+    Job { name: "installation", run: installation,         description: "an installation of the last commit with Cargo" },
+    Job { name: "release",      run: release,              description: "a release, and the slow tests with its programs" },
+];
+
+/// The number of jobs among which the faults are divided.
+const FAULT_JOBS: usize = 3;
 
 /// The tests that start their own cluster and have their own stage, each with the name of that stage. A stage without its test fails.
 const TESTS: &[(&str, &str)] = &[
@@ -30,24 +62,98 @@ const TESTS: &[(&str, &str)] = &[
     ),
 ];
 
-pub(super) fn run(
-    stages: &mut Stages,
-    nextest: &Nextest,
-    lock: &mut ClusterLock,
-) -> Result<(), String> {
-    with_cluster(stages, nextest, lock)?;
-    lock.release()?;
+fn own_clusters(run: &mut Run<'_>) -> Result<(), String> {
+    let Run {
+        stages,
+        nextest,
+        lock,
+        ..
+    } = run;
+    for (stage, test) in TESTS {
+        lock.stage(stages, stage, || {
+            workspace::run(in_cluster::tests(nextest, &format!("test(={test})"))?)
+        })?;
+    }
+    lock.stage(stages, "the other tests", || {
+        let named = TESTS
+            .iter()
+            .map(|(_, test)| *test)
+            .chain([in_cluster::CHART_TEST]);
+        let others = named.map(|test| format!("not test(={test})"));
+        let filter = Vec::from_iter(others).join(" & ");
+        workspace::run(in_cluster::tests(nextest, &filter)?)
+    })
+}
+
+fn faults(run: &mut Run<'_>, part: usize) -> Result<(), String> {
+    let list = fault_list()?;
+    in_cluster::faults(run.stages, &mut run.lock, faults_of_part(&list, part))
+}
+
+/// Deals the faults that `--ci` does not inject out to the jobs in turn, because long faults stand
+/// together in `list`.
+fn faults_of_part(list: &str, part: usize) -> impl Iterator<Item = &str> {
+    list.lines()
+        .filter_map(|line| line.split_whitespace().next())
+        .filter(|name| !in_cluster::FAULTS.contains(name))
+        .skip(part)
+        .step_by(FAULT_JOBS)
+}
+
+fn conformance_suites(run: &mut Run<'_>) -> Result<(), String> {
+    let mut in_new_cluster = |name: &str, flags: &[&str]| {
+        run.lock
+            .stage(run.stages, name, || workspace::run(conformance(flags)?))?;
+        run.lock.remove_shared()
+    };
+    in_new_cluster("our conformance tests", &["--ours"])?;
+    in_new_cluster(
+        "our tests with the CRDs of v1.6.3",
+        &["--ours", "--suite", "v1.6.3"],
+    )?;
+    for suite in ["v1.6.3", "v1.7.0"] {
+        for channel in ["standard", "experimental"] {
+            let name = format!("conformance report {suite} {channel}");
+            in_new_cluster(&name, &["--suite", suite, "--channel", channel])?;
+        }
+    }
+    Ok(())
+}
+
+fn neighbours(run: &mut Run<'_>) -> Result<(), String> {
+    run.lock.stage(run.stages, "neighbours", || {
+        let mut command = xtask(&["neighbours"]);
+        command.env("SHARDWAY_CLUSTER_NAME", shared());
+        workspace::run(command)
+    })
+}
+
+fn public_suites(run: &mut Run<'_>) -> Result<(), String> {
+    let stages = &mut run.stages;
+    for (name, flags) in suites::names_and_flags() {
+        let stage = [&["public suite", name], flags].concat().join(" ");
+        let command = xtask(&[&["suites", name], flags].concat());
+        stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
+    }
+    Ok(())
+}
+
+fn local(run: &mut Run<'_>) -> Result<(), String> {
+    let Run {
+        stages, nextest, ..
+    } = run;
+    stages.run("further seeds", || {
+        let mut raft = nextest.command("test(=simulation::tests::no_seed_violates_an_invariant)");
+        raft.env("CONSENSUS_SEEDS", "1000");
+        workspace::run(raft)?;
+        workspace::run(tiers::simulation(tiers::FURTHER_SEEDS))
+    })?;
     stages.run("documentation tests", || {
         let mut command = cargo();
         command.args(["test", "--locked", "--workspace", "--doc"]);
         command.envs(build::WITH_CLIPPY);
         workspace::run(command)
     })?;
-    for (name, flags) in suites::names_and_flags() {
-        let stage = [&["public suite", name], flags].concat().join(" ");
-        let command = xtask(&[&["suites", name], flags].concat());
-        stages.run_if(&stage, || suites::require(name), || workspace::run(command))?;
-    }
     stages.run_if("lints of our conformance tests", machine::go, || {
         vet("perf/tests/conformance/ours")
     })?;
@@ -64,15 +170,27 @@ pub(super) fn run(
     })?;
     stages.run_if("observe", require_for_observe, || {
         workspace::run(xtask(&["observe", "--test"]))
-    })?;
-    let installation = "installation with cargo";
-    match install::is_committed() {
-        true => stages.run(installation, || install::cargo_install(nextest))?,
-        false => stages.skip(
-            installation,
-            "it installs the last commit; commit your changes",
-        ),
-    }
+    })
+}
+
+fn installation(run: &mut Run<'_>) -> Result<(), String> {
+    let require = || {
+        let is_committed = install::is_committed().then_some(());
+        is_committed.ok_or("it installs the last commit; commit your changes")
+    };
+    run.stages.run_if("installation with cargo", require, || {
+        install::cargo_install(run.nextest)
+    })
+}
+
+/// The slow tests are in this job because they share the release's build.
+fn release(run: &mut Run<'_>) -> Result<(), String> {
+    let Run {
+        stages,
+        nextest,
+        lock,
+        ..
+    } = run;
     stages.run_if("release", require_for_release, || {
         lock.acquire()?;
         let arch = if cfg!(target_arch = "aarch64") {
@@ -111,57 +229,6 @@ fn slow_tests(nextest: &Nextest) -> Result<(), String> {
     workspace::run(command)
 }
 
-fn with_cluster(
-    stages: &mut Stages,
-    nextest: &Nextest,
-    lock: &mut ClusterLock,
-) -> Result<(), String> {
-    for (stage, test) in TESTS {
-        lock.stage(stages, stage, || {
-            workspace::run(in_cluster::tests(nextest, &format!("test(={test})"))?)
-        })?;
-    }
-    lock.stage(stages, "the other tests", || {
-        let named = TESTS
-            .iter()
-            .map(|(_, test)| *test)
-            .chain([in_cluster::CHART_TEST]);
-        let others = named.map(|test| format!("not test(={test})"));
-        let filter = Vec::from_iter(others).join(" & ");
-        workspace::run(in_cluster::tests(nextest, &filter)?)
-    })?;
-    let list = fault_list()?;
-    let names = list
-        .lines()
-        .filter_map(|line| line.split_whitespace().next());
-    let others = names.filter(|name| !in_cluster::FAULTS.contains(name));
-    in_cluster::faults(stages, lock, others)?;
-    lock.remove_shared()?;
-    lock.stage(stages, "our conformance tests", || {
-        workspace::run(conformance(&["--ours"])?)
-    })?;
-    lock.remove_shared()?;
-    lock.stage(stages, "our tests with the CRDs of v1.6.3", || {
-        workspace::run(conformance(&["--ours", "--suite", "v1.6.3"])?)
-    })?;
-    lock.remove_shared()?;
-    lock.stage(stages, "neighbours", || {
-        let mut command = xtask(&["neighbours"]);
-        command.env("SHARDWAY_CLUSTER_NAME", shared());
-        workspace::run(command)
-    })?;
-    for suite in ["v1.6.3", "v1.7.0"] {
-        for channel in ["standard", "experimental"] {
-            let name = format!("conformance report {suite} {channel}");
-            lock.stage(stages, &name, || {
-                workspace::run(conformance(&["--suite", suite, "--channel", channel])?)
-            })?;
-            lock.remove_shared()?;
-        }
-    }
-    Ok(())
-}
-
 /// One line for each fault, which begins with its name.
 fn fault_list() -> Result<String, String> {
     let output = Command::new(debug_programs().join("shardway-fault"))
@@ -192,4 +259,36 @@ fn go_command(command: &str, module: &str) -> Result<(), String> {
         .env("GOTOOLCHAIN", "auto")
         .current_dir(root().join(module));
     workspace::run(go)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn the_workflow_runs_each_job_once() {
+        let workflow = std::fs::read_to_string(root().join(".github/workflows/full.yml")).unwrap();
+        let (_, matrix) = workflow.split_once("\n        job:\n").unwrap();
+        let in_workflow: Vec<&str> = matrix
+            .lines()
+            .map_while(|line| line.trim_start().strip_prefix("- "))
+            .collect();
+        let names: Vec<&str> = JOBS.iter().map(|job| job.name).collect();
+        assert_eq!(in_workflow, names);
+        assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
+    }
+
+    #[test]
+    fn each_fault_that_ci_lacks_is_in_one_job() {
+        let jobs = JOBS.iter().filter(|job| job.name.starts_with("faults-"));
+        assert_eq!(jobs.count(), FAULT_JOBS);
+        let list = "a  one\nupgrade-shards  in CI\nb  two\nc  three\nd  four\n";
+        let parts = (0..FAULT_JOBS).flat_map(|part| faults_of_part(list, part));
+        let mut injected: Vec<&str> = parts.collect();
+        injected.sort_unstable();
+        assert_eq!(injected, ["a", "b", "c", "d"]);
+    }
 }

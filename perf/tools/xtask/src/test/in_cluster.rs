@@ -1,4 +1,4 @@
-//! The stages in a real Kubernetes that every run as root has.
+//! The stages in a real Kubernetes that `--ci` has as root.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -9,14 +9,14 @@ use super::stages::Stages;
 use crate::workspace::{self, debug_programs, link_programs};
 use crate::{build, cluster};
 
-/// The faults of `cargo xtask fault` that every run injects. `--full` injects the others.
+/// The faults of `cargo xtask fault` that `--ci` injects. `--full` injects the others.
 pub(super) const FAULTS: &[&str] = &[
     "operator-leader-killed",
     "upgrade-operators",
     "upgrade-shards",
 ];
 
-/// The only test of [`nextest::CLUSTER`] that every run has.
+/// The only test of [`nextest::CLUSTER`] that `--ci` has.
 pub(super) const CHART_TEST: &str =
     "installed::the_chart_serves_requests_and_uninstall_leaves_only_crds";
 

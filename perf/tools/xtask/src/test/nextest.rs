@@ -2,26 +2,37 @@
 
 use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
-use super::stages;
 use super::tools::Variables;
-use crate::build::{ALL_TESTS, WITH_CLIPPY};
+use super::{processes, stages};
+use crate::build::{HARNESSES, Scope, WITH_CLIPPY};
 use crate::cache;
 use crate::workspace::{build_variables, cargo, debug_programs, in_checkout, run, target};
 
 /// The tests that need neither running programs nor a cluster.
 pub(super) const UNIT: &str =
     "not package(perf-e2e) & (not binary_id(perf-cluster::cluster) | test(/^chart::/))";
-/// The tests of running programs on one machine.
-pub(super) const PROCESSES: &str = "package(perf-e2e) & not test(/^console::/)";
-/// The tests of the console's page with running programs.
-pub(super) const BROWSER: &str = "package(perf-e2e) & test(/^console::/)";
 /// The tests that start their own cluster.
 pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^chart::/)";
 
 /// The unit of `threads-required` in the settings.
 const SLOTS_PER_PROCESSOR: usize = 6;
+
+/// The part of [`UNIT`] that the build of the product has.
+pub(super) fn unit_of_product() -> String {
+    format!("({UNIT}) & not ({})", harnesses())
+}
+
+/// The rest of [`UNIT`].
+pub(super) fn unit_of_harnesses() -> String {
+    format!("({UNIT}) & ({})", harnesses())
+}
+
+fn harnesses() -> String {
+    let terms = HARNESSES.iter().map(|name| format!("package({name})"));
+    terms.collect::<Vec<_>>().join(" | ")
+}
 
 /// Returns the program of the test runner; installs it in the cache the first time.
 pub(super) fn install() -> Result<PathBuf, String> {
@@ -59,6 +70,8 @@ pub(super) fn install() -> Result<PathBuf, String> {
 /// The test runner, with the list of the built test programs.
 pub(super) struct Nextest {
     program: PathBuf,
+    /// The file in `target/test` that lists the test programs.
+    binaries: &'static str,
     /// Whether tests can get their own network namespaces.
     is_isolated: bool,
     tools: Variables,
@@ -66,7 +79,7 @@ pub(super) struct Nextest {
 
 impl Nextest {
     /// Lists the test programs, so that later runs do not call cargo and cannot cause another build.
-    pub(super) fn list(program: PathBuf, tools: Variables) -> Result<Self, String> {
+    pub(super) fn list(program: PathBuf, scope: Scope, tools: Variables) -> Result<Self, String> {
         let to_file = |mut command: Command, name: &str| {
             let path = target().join("test").join(name);
             // Another run can read the file at any time.
@@ -91,14 +104,21 @@ impl Nextest {
             "--list-type=binaries-only",
             "--message-format=json",
         ]);
-        list.args(["--cargo-quiet"]).args(ALL_TESTS);
+        list.args(["--cargo-quiet"])
+            .args(scope.programs_and_tests());
         list.envs(build_variables()).envs(WITH_CLIPPY);
-        to_file(list, "binaries.json")?;
+        // Runs with both scopes can share a checkout.
+        let binaries = match scope {
+            Scope::Product => "binaries-of-product.json",
+            Scope::Workspace => "binaries.json",
+        };
+        to_file(list, binaries)?;
         let probe = Command::new("unshare")
             .args(["--net", "ip", "link", "set", "lo", "up"])
             .output();
         Ok(Self {
             program,
+            binaries,
             is_isolated: probe.is_ok_and(|output| output.status.success()),
             tools,
         })
@@ -107,6 +127,27 @@ impl Nextest {
     /// Runs the tests that a filter selects.
     pub(super) fn run(&self, filter: &str) -> Result<(), String> {
         run(self.local_command(filter))
+    }
+
+    /// Runs the tests with real processes whose names begin with one of `starts`. Each of these
+    /// must match a test.
+    pub(super) fn run_processes(&self, starts: &[&str]) -> Result<(), String> {
+        self.run(&processes::named(starts, &self.names(processes::ALL)?)?)
+    }
+
+    /// The names of the tests that a filter selects, without the ignored ones.
+    fn names(&self, filter: &str) -> Result<Vec<String>, String> {
+        let mut list = self.subcommand("list", filter);
+        list.arg("--message-format=oneline").arg("--color=never");
+        let output = list.stderr(Stdio::inherit()).output();
+        let output = output.map_err(|error| format!("list the tests: {error}"))?;
+        if !output.status.success() {
+            return Err(format!("nextest list ended with {}", output.status));
+        }
+        // Each line has the id of a program, and the name of a test.
+        let text = String::from_utf8_lossy(&output.stdout);
+        let rows = text.lines().filter_map(|line| line.split_once(' '));
+        Ok(rows.map(|(_, name)| name.to_owned()).collect())
     }
 
     /// Like [`Nextest::command`], for tests that download nothing. Their clients would send requests for loopback addresses to a proxy.
@@ -121,21 +162,27 @@ impl Nextest {
     /// The command for the tests that a filter selects.
     pub(super) fn command(&self, filter: &str) -> Command {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut command = in_checkout(&self.program);
+        let mut command = self.subcommand("run", filter);
         command
-            .args(["nextest", "run", "--filterset", filter])
             .arg(format!(
                 "--test-threads={}",
                 SLOTS_PER_PROCESSOR * processors
             ))
             .args(self.is_isolated.then_some("--profile=isolated"))
-            .arg("--cargo-metadata")
-            .arg(target().join("test/metadata.json"))
-            .arg("--binaries-metadata")
-            .arg(target().join("test/binaries.json"))
             .env("SHARDWAY_BIN_DIR", debug_programs())
             .envs(self.tools.iter().cloned())
             .env(perf_testing::SKIPPED_FILE, stages::skipped_file());
+        command
+    }
+
+    fn subcommand(&self, name: &str, filter: &str) -> Command {
+        let mut command = in_checkout(&self.program);
+        command
+            .args(["nextest", name, "--filterset", filter])
+            .arg("--cargo-metadata")
+            .arg(target().join("test/metadata.json"))
+            .arg("--binaries-metadata")
+            .arg(target().join("test").join(self.binaries));
         command
     }
 }

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use super::background::Background;
 use super::cpu::Cpu;
-use super::passed::{Passed, PassedWith};
+use super::passed::{Inputs, Passed, PassedWith};
 use crate::workspace::{is_ci, target};
 
 /// The file of [`perf_testing::SKIPPED_FILE`] for this process.
@@ -75,6 +75,10 @@ pub(super) struct Stages {
     /// `None` if the command does not record its stages.
     passed: Option<Passed>,
     reuse: Reuse,
+    /// The files on which the next stages depend.
+    inputs: Inputs,
+    /// Whether the command has all stages of all jobs.
+    completes_record: bool,
     /// Whether [`Stages::run`] returns `Ok` for a failed stage, which [`Stages::finish`] then reports.
     continues_after_failure: bool,
 }
@@ -102,6 +106,8 @@ impl Stages {
             only: Vec::new(),
             passed: None,
             reuse: Reuse::None,
+            inputs: Inputs::Code,
+            completes_record: false,
             continues_after_failure: false,
         }
     }
@@ -123,12 +129,31 @@ impl Stages {
         }
     }
 
+    /// Says whether the command has all stages of all jobs, so that its success ends the record.
+    pub(super) fn completing_record(self, completes_record: bool) -> Self {
+        Self {
+            completes_record,
+            ..self
+        }
+    }
+
     /// Lets the other stages run after a failed one.
     pub(super) fn continuing_after_failure(self, continues_after_failure: bool) -> Self {
         Self {
             continues_after_failure,
             ..self
         }
+    }
+
+    /// Runs quick stages that read documents. Only these run again after a change of a document.
+    pub(super) fn reading_documents(
+        &mut self,
+        stages: impl FnOnce(&mut Self) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let outer = std::mem::replace(&mut self.inputs, Inputs::CodeAndDocuments);
+        let result = stages(self);
+        self.inputs = outer;
+        result
     }
 
     /// Runs a stage that later stages need, also if it has passed before. Its failure ends the run.
@@ -176,6 +201,15 @@ impl Stages {
         passed.map_or(Ok(()), |passed| passed.mark_not_passed(name))
     }
 
+    /// The text in the table for a stage that this run leaves out because it has passed.
+    fn reused(&self, name: &str) -> Option<&'static str> {
+        match (self.passed.as_ref()?.find(name, self.inputs)?, self.reuse) {
+            (PassedWith::SameFiles, Reuse::SameFiles | Reuse::AnyFiles) => Some("passed before"),
+            (PassedWith::OtherFiles, Reuse::AnyFiles) => Some("passed before a change"),
+            (PassedWith::OtherFiles, Reuse::SameFiles) | (_, Reuse::None) => None,
+        }
+    }
+
     /// Runs a stage, unless it is not selected or has passed before.
     pub(super) fn run(
         &mut self,
@@ -188,15 +222,7 @@ impl Stages {
         if let Some(at) = self.background.iter_mut().position(Background::has_failed) {
             self.wait_for(self.background[at].name)?;
         }
-        let earlier = self.passed.as_ref().and_then(|passed| passed.find(name));
-        let reused = match (earlier, self.reuse) {
-            (Some(PassedWith::SameFiles), Reuse::SameFiles | Reuse::AnyFiles) => {
-                Some("passed before")
-            }
-            (Some(PassedWith::OtherFiles), Reuse::AnyFiles) => Some("passed before a change"),
-            _ => None,
-        };
-        if let Some(text) = reused {
+        if let Some(text) = self.reused(name) {
             self.rows.push(Row::not_run(name, text));
             return Ok(());
         }
@@ -226,6 +252,7 @@ impl Stages {
     ) -> Result<(), String> {
         // `require` can install packages.
         if self.is_selected(name)
+            && self.reused(name).is_none()
             && let Err(reason) = require()
         {
             self.skip(name, &reason.to_string());
@@ -252,6 +279,11 @@ impl Stages {
             self.rows.push(Row::not_run(name, "skipped"));
             self.skipped.push(format!("{name}: {reason}"));
         }
+    }
+
+    /// Whether the command line has no selection of stages.
+    pub(super) fn selects_all(&self) -> bool {
+        self.only.is_empty()
     }
 
     /// Whether the command line selects a stage.
@@ -299,9 +331,10 @@ impl Stages {
     pub(super) fn finish(self, result: Result<(), String>) -> Result<(), String> {
         self.print_table();
         println!(
-            "xtask: {} took {} s",
+            "xtask: {} took {} s, and its stages {} CPU seconds",
             self.command,
-            self.began.elapsed().as_secs()
+            self.began.elapsed().as_secs(),
+            self.rows.iter().map(|row| row.cpu.busy).sum::<u64>()
         );
         result?;
         if !self.failed.is_empty() {
@@ -315,13 +348,10 @@ impl Stages {
         if let Some(part) = self.only.iter().find(|part| !is_found(part)) {
             return Err(format!("--only: no stage has {part:?} in its name"));
         }
-        let is_complete =
-            self.reuse != Reuse::None && self.only.is_empty() && self.skipped.is_empty();
-        if let Some(passed) = self.passed.filter(|_| is_complete) {
-            // The next run starts at the beginning.
-            passed.clear();
+        match self.passed {
+            Some(passed) if self.completes_record && self.skipped.is_empty() => passed.complete(),
+            _ => Ok(()),
         }
-        Ok(())
     }
 }
 

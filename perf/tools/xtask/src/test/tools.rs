@@ -27,14 +27,20 @@ pub(super) type Variables = Vec<(String, OsString)>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ToolsFor {
     UnitTests,
+    FirstTier,
     AllTests,
 }
 
 /// A tool that cannot be installed is no error here, because only its tests are skipped.
 pub(super) fn install(tests: ToolsFor) -> Variables {
     let mut variables = for_unit_tests();
-    if tests == ToolsFor::AllTests {
-        variables.extend(for_processes());
+    match tests {
+        ToolsFor::UnitTests => {}
+        ToolsFor::FirstTier => variables.extend(for_main_paths()),
+        ToolsFor::AllTests => {
+            variables.extend(for_main_paths());
+            variables.extend(for_other_processes());
+        }
     }
     variables
 }
@@ -72,7 +78,11 @@ fn for_unit_tests() -> Variables {
     variables(from_conda.into_iter().chain([curl]))
 }
 
-fn for_processes() -> Variables {
+fn for_main_paths() -> Variables {
+    variables([(Counterpart::Page, page::install())])
+}
+
+fn for_other_processes() -> Variables {
     let results = [
         (Counterpart::Chromium, setup::chromium()),
         (Counterpart::Nginx, setup::program("nginx", "nginx-light")),
@@ -81,7 +91,6 @@ fn for_processes() -> Variables {
             setup::envoy(&cache::tools(), &setup::ENVOY),
         ),
         (Counterpart::NodeModules, node_modules()),
-        (Counterpart::Page, page::install()),
         (Counterpart::Processors, crate::go::example_processors()),
     ];
     variables(results)

@@ -3,22 +3,36 @@
 use std::path::Path;
 
 use super::*;
+use crate::test::checkout::Fingerprint;
 
 fn stages(folder: &Path, is_strict: bool) -> Stages {
     Stages::with("test", folder.join("skipped"), is_strict)
 }
 
-/// Runs the selected ones of the stages a, b and c. Returns the stages that ran, and whether the command passed.
-fn run(folder: &Path, files: u64, reuse: Reuse, only: &[&str], failing: &str) -> (String, bool) {
+/// The files of a checkout whose documents never change.
+fn code(code: u64) -> Fingerprint {
+    Fingerprint { code, documents: 1 }
+}
+
+/// Runs the selected ones of the stages a, b and c, of which b reads documents. Returns the stages
+/// that ran, and whether the command passed.
+fn run(
+    folder: &Path,
+    files: Fingerprint,
+    reuse: Reuse,
+    only: &[&str],
+    failing: &str,
+) -> (String, bool) {
     let mut stages = stages(folder, false)
         .only(&Vec::from_iter(only.iter().map(ToString::to_string)))
         .recording(
             Passed::new(folder.join("passed"), move || Some(files)),
             reuse,
         )
+        .completing_record(only.is_empty())
         .continuing_after_failure(true);
     let mut ran = String::new();
-    let result = ["a", "b", "c"].into_iter().try_for_each(|name| {
+    let mut stage = |stages: &mut Stages, name| {
         stages.run(name, || {
             ran += name;
             if name == failing {
@@ -27,14 +41,54 @@ fn run(folder: &Path, files: u64, reuse: Reuse, only: &[&str], failing: &str) ->
                 Ok(())
             }
         })
-    });
+    };
+    let result = stage(&mut stages, "a")
+        .and_then(|()| stages.reading_documents(|stages| stage(stages, "b")))
+        .and_then(|()| stage(&mut stages, "c"));
     (ran, stages.finish(result).is_ok())
+}
+
+#[test]
+fn a_change_of_a_document_repeats_only_the_stages_that_read_documents() {
+    let folder = tempfile::tempdir().unwrap();
+    let full = |code, documents, failing| {
+        let files = Fingerprint { code, documents };
+        run(folder.path(), files, Reuse::SameFiles, &[], failing).0
+    };
+    assert_eq!(full(1, 1, "c"), "abc");
+    assert_eq!(full(1, 2, ""), "bc");
+    // The last run was complete.
+    assert_eq!(full(1, 3, ""), "b");
+    assert_eq!(full(2, 3, ""), "abc");
+    // A change of a document does not hide the failure of a repeated run.
+    assert_eq!(full(2, 3, "a"), "abc");
+    assert_eq!(full(2, 4, ""), "ab");
+}
+
+#[test]
+fn a_complete_run_leaves_nothing_to_continue() {
+    let folder = tempfile::tempdir().unwrap();
+    run(folder.path(), code(1), Reuse::SameFiles, &[], "");
+    assert_eq!(
+        run(folder.path(), code(2), Reuse::AnyFiles, &[], "").0,
+        "abc"
+    );
+}
+
+#[test]
+fn a_stage_that_has_passed_needs_no_tools() {
+    let folder = tempfile::tempdir().unwrap();
+    run(folder.path(), code(1), Reuse::None, &["a"], "");
+    let passed = Passed::new(folder.path().join("passed"), || Some(code(1)));
+    let mut stages = stages(folder.path(), true).recording(passed, Reuse::SameFiles);
+    let result = stages.run_if("a", || Err("no Go"), || panic!("the stage runs"));
+    assert_eq!(stages.finish(result), Ok(()));
 }
 
 #[test]
 fn a_full_run_repeats_only_the_stages_that_have_not_passed() {
     let folder = tempfile::tempdir().unwrap();
-    let full = |failing| run(folder.path(), 1, Reuse::SameFiles, &[], failing);
+    let full = |failing| run(folder.path(), code(1), Reuse::SameFiles, &[], failing);
     assert_eq!(full("b"), ("abc".into(), false));
     assert_eq!(full("b"), ("b".into(), false));
     assert_eq!(full(""), ("b".into(), true));
@@ -44,7 +98,7 @@ fn a_full_run_repeats_only_the_stages_that_have_not_passed() {
 #[test]
 fn after_a_change_a_full_run_continues_only_on_request() {
     let folder = tempfile::tempdir().unwrap();
-    let full = |files, reuse, failing| run(folder.path(), files, reuse, &[], failing).0;
+    let full = |files, reuse, failing| run(folder.path(), code(files), reuse, &[], failing).0;
     full(1, Reuse::SameFiles, "b");
     assert_eq!(full(2, Reuse::SameFiles, "b"), "abc");
     assert_eq!(full(3, Reuse::AnyFiles, "b"), "b");
@@ -84,11 +138,17 @@ fn a_selection_without_a_stage_is_an_error() {
 #[test]
 fn the_last_result_of_a_selected_stage_counts_for_a_full_run() {
     let folder = tempfile::tempdir().unwrap();
-    let select = |only, failing| run(folder.path(), 1, Reuse::None, only, failing).0;
+    let select = |only, failing| run(folder.path(), code(1), Reuse::None, only, failing).0;
     assert_eq!(select(&["a", "b"], ""), "ab");
     assert_eq!(select(&["b"], "b"), "b");
-    assert_eq!(run(folder.path(), 1, Reuse::AnyFiles, &["a"], "").0, "");
-    assert_eq!(run(folder.path(), 1, Reuse::SameFiles, &[], "").0, "bc");
+    assert_eq!(
+        run(folder.path(), code(1), Reuse::AnyFiles, &["a"], "").0,
+        ""
+    );
+    assert_eq!(
+        run(folder.path(), code(1), Reuse::SameFiles, &[], "").0,
+        "bc"
+    );
 }
 
 #[test]
@@ -108,7 +168,7 @@ fn a_failure_in_the_background_ends_the_run_before_the_next_stage() {
 fn the_last_result_of_a_stage_in_the_background_counts_for_a_full_run() {
     let folder = tempfile::tempdir().unwrap();
     for (program, repeated) in [("true", ""), ("false", "a")] {
-        let passed = Passed::new(folder.path().join("passed"), || Some(1));
+        let passed = Passed::new(folder.path().join("passed"), || Some(code(1)));
         let mut stages = stages(folder.path(), false).recording(passed, Reuse::None);
         let command = std::process::Command::new(program);
         stages.add_background(
@@ -116,7 +176,7 @@ fn the_last_result_of_a_stage_in_the_background_counts_for_a_full_run() {
         );
         let _ = stages.wait_for("a");
         assert_eq!(
-            run(folder.path(), 1, Reuse::AnyFiles, &["a"], "").0,
+            run(folder.path(), code(1), Reuse::AnyFiles, &["a"], "").0,
             repeated
         );
     }
