@@ -2,16 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::bail;
+use anyhow::Context;
+use tar::{EntryType, Header};
 
-const BLOCK: usize = 512;
-
-/// An archive under construction.
-#[derive(Debug, Default)]
+/// An archive under construction. Its entries keep the order in which they are added.
 pub struct Tar {
-    bytes: Vec<u8>,
+    builder: tar::Builder<Vec<u8>>,
     folders: BTreeSet<String>,
     modified_secs: u32,
+}
+
+impl Default for Tar {
+    fn default() -> Self {
+        Self::modified_at(0)
+    }
 }
 
 impl Tar {
@@ -19,88 +23,75 @@ impl Tar {
     #[must_use]
     pub fn modified_at(modified_secs: u32) -> Self {
         Self {
+            builder: tar::Builder::new(Vec::new()),
+            folders: BTreeSet::new(),
             modified_secs,
-            ..Self::default()
         }
     }
 
     /// Adds a folder, and its parents if they are missing.
     ///
     /// # Errors
-    /// Returns an error if the path is too long.
+    /// Returns an error if the path is too long, or contains `..`.
     pub fn folder(&mut self, path: &str, mode: u32) -> anyhow::Result<()> {
         let path = path.trim_matches('/');
-        if let Some((parent, _)) = path.rsplit_once('/')
-            && !self.folders.contains(parent)
-        {
-            self.folder(parent, 0o755)?;
+        if path.is_empty() || !self.folders.insert(path.to_owned()) {
+            return Ok(());
         }
-        if !path.is_empty() && self.folders.insert(path.to_owned()) {
-            self.header(&format!("{path}/"), mode, 0, b'5')?;
-        }
-        Ok(())
+        let header = header(EntryType::Directory, mode);
+        self.append(&format!("{path}/"), header, &[])
     }
 
     /// Adds a file, and its parent folders if they are missing.
     ///
     /// # Errors
-    /// Returns an error if the path is too long, or if the file has 8 GiB or more.
+    /// As for [`Tar::folder`].
     pub fn file(&mut self, path: &str, mode: u32, content: &[u8]) -> anyhow::Result<()> {
-        let path = path.trim_start_matches('/');
-        if let Some((parent, _)) = path.rsplit_once('/') {
-            self.folder(parent, 0o755)?;
-        }
-        self.header(path, mode, content.len(), b'0')?;
-        self.bytes.extend_from_slice(content);
-        let used = self.bytes.len().next_multiple_of(BLOCK);
-        self.bytes.resize(used, 0);
-        Ok(())
+        self.append(path, header(EntryType::Regular, mode), content)
+    }
+
+    /// Adds a symbolic link, and its parent folders if they are missing. A relative `target`
+    /// starts at the folder of the link.
+    ///
+    /// # Errors
+    /// As for [`Tar::folder`], and if `target` has more than 100 bytes.
+    pub fn symlink(&mut self, path: &str, target: &str) -> anyhow::Result<()> {
+        let mut header = header(EntryType::Symlink, 0o777);
+        header
+            .set_link_name(target)
+            .with_context(|| format!("link {path} to {target} in a tar archive"))?;
+        self.append(path, header, &[])
     }
 
     /// Returns the complete archive.
     #[must_use]
-    pub fn finish(mut self) -> Vec<u8> {
-        let end = self.bytes.len() + 2 * BLOCK;
-        self.bytes.resize(end, 0);
-        self.bytes
+    pub fn finish(self) -> Vec<u8> {
+        self.builder.into_inner().expect("a Vec takes each write")
     }
 
-    fn header(&mut self, path: &str, mode: u32, size: usize, kind: u8) -> anyhow::Result<()> {
-        let (prefix, name) = split(path)?;
-        if size >= 1 << 33 {
-            bail!("{path} is too large for a tar archive: {size} bytes");
+    fn append(&mut self, path: &str, mut header: Header, content: &[u8]) -> anyhow::Result<()> {
+        let path = path.trim_start_matches('/');
+        if let Some((parent, _)) = path.trim_end_matches('/').rsplit_once('/') {
+            self.folder(parent, 0o755)?;
         }
-        let mut block = [0u8; BLOCK];
-        let mut put = |at: usize, text: &str| {
-            block[at..at + text.len()].copy_from_slice(text.as_bytes());
-        };
-        put(0, name);
-        put(100, &format!("{mode:07o}"));
-        put(108, "0000000");
-        put(116, "0000000");
-        put(124, &format!("{size:011o}"));
-        put(136, &format!("{:011o}", self.modified_secs));
-        // The checksum is calculated with spaces in its own field.
-        put(148, "        ");
-        put(257, "ustar\x0000");
-        put(345, prefix);
-        block[156] = kind;
-        let sum: u32 = block.iter().map(|byte| u32::from(*byte)).sum();
-        block[148..155].copy_from_slice(format!("{sum:06o}\0").as_bytes());
-        self.bytes.extend_from_slice(&block);
-        Ok(())
+        let failed = || format!("add {path} to a tar archive");
+        // `Builder::append_data` would store a long path in an extension of GNU tar.
+        header.set_path(path).with_context(failed)?;
+        header.set_size(content.len() as u64);
+        header.set_mtime(self.modified_secs.into());
+        header.set_cksum();
+        self.builder.append(&header, content).with_context(failed)
     }
 }
 
-/// Splits a path into the fields `prefix` (at most 155 bytes) and `name` (at most 100 bytes).
-fn split(path: &str) -> anyhow::Result<(&str, &str)> {
-    if path.len() <= 100 {
-        return Ok(("", path));
-    }
-    path.match_indices('/')
-        .map(|(at, _)| (&path[..at], &path[at + 1..]))
-        .find(|(prefix, name)| prefix.len() <= 155 && name.len() <= 100 && !name.is_empty())
-        .map_or_else(|| bail!("path {path} is too long for a tar archive"), Ok)
+/// Creates the header of an entry that belongs to root.
+fn header(kind: EntryType, mode: u32) -> Header {
+    let mut header = Header::new_ustar();
+    header.set_entry_type(kind);
+    header.set_mode(mode);
+    header.set_uid(0);
+    header.set_gid(0);
+    header
 }
 
 #[cfg(test)]
@@ -109,6 +100,7 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+    use crate::run::filter;
 
     #[test]
     fn the_systems_tar_can_read_an_archive() {
@@ -137,6 +129,28 @@ mod tests {
                 ("-rwxr-xr-x", "usr/bin/a"),
                 ("drwxr-xr-x", &parent),
                 ("-rw-------", &deep),
+            ]
+        );
+    }
+
+    #[test]
+    fn each_kind_of_entry_has_the_given_time_and_belongs_to_root() {
+        let mut tar = Tar::modified_at(86_400);
+        tar.file("bin/a", 0o755, b"content").unwrap();
+        tar.symlink("bin/b", "a").unwrap();
+        let mut list = Command::new("tar");
+        list.args(["--utc", "--numeric-owner", "-tv"]);
+        let list = String::from_utf8(filter(&mut list, &tar.finish()).unwrap()).unwrap();
+        let rows: Vec<String> = list
+            .lines()
+            .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))
+            .collect();
+        assert_eq!(
+            rows,
+            [
+                "drwxr-xr-x 0/0 0 1970-01-02 00:00 bin/",
+                "-rwxr-xr-x 0/0 7 1970-01-02 00:00 bin/a",
+                "lrwxrwxrwx 0/0 0 1970-01-02 00:00 bin/b -> a",
             ]
         );
     }
