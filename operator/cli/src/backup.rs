@@ -2,10 +2,10 @@
 
 use std::fs::{self, File};
 use std::io::{IsTerminal, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use api_atomic_file::{Access, Durability, Options, Temporary};
 use api_snapshot::backup::{BACKUP_BYTES_MAX, Backup};
 
 use crate::client::Client;
@@ -44,16 +44,12 @@ fn replace(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
         return fs::write(file, bytes);
     }
     let temporary = file.with_added_extension(format!("{}.new", std::process::id()));
-    let mut new = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&temporary)?;
-    let written = new
-        .write_all(bytes)
-        .and_then(|()| new.sync_all())
-        .and_then(|()| fs::rename(&temporary, file));
-    written.inspect_err(|_| drop(fs::remove_file(&temporary)))
+    let options = Options {
+        temporary: Temporary::Unused(temporary),
+        access: Access::Owner,
+        durability: Durability::OldOrNew,
+    };
+    api_atomic_file::replace(file, bytes, options)
 }
 
 /// Reads and checks a backup, and sends it to the leader.

@@ -1,12 +1,13 @@
 //! Restarts this process without its Raft log, so that it joins its group with a new id.
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
+use std::io::{self, ErrorKind};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
+
+use api_atomic_file::{Access, Durability, Options, Temporary};
 
 /// The exit code of a replica that must not use its Raft id again.
 const REPLACED: i32 = 3;
@@ -25,17 +26,12 @@ pub(crate) fn recovered_file(data: &Path) -> PathBuf {
 
 /// Writes [`recovered_file`]. It is durable and complete when this returns.
 pub(super) fn save_recovered(data: &Path, backup: &[u8]) -> io::Result<()> {
-    let temporary = data.join("recovered.new");
-    let mut file = File::options()
-        .create(true)
-        .write(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(&temporary)?;
-    file.write_all(backup)?;
-    file.sync_all()?;
-    fs::rename(temporary, recovered_file(data))?;
-    File::open(data)?.sync_all()
+    let options = Options {
+        temporary: Temporary::Reserved(data.join("recovered.new")),
+        access: Access::Owner,
+        durability: Durability::New,
+    };
+    api_atomic_file::replace(&recovered_file(data), backup, options)
 }
 
 /// Sets the Raft data aside. If the replica `is_wanted`, this program starts again at once: a kubelet would wait for up to five minutes.

@@ -2,17 +2,12 @@
 //!
 //! **Invariants**
 //! - Operator and shards renew by the same rule: the signer alone decides the lifetime.
-//! - Only its owner can read a private file, from the first byte. After a crash it has its old or its new content.
 //!
 //! It deliberately does not know who signs the certificates, or what the connections carry.
 
 mod openssl_names;
 
-use std::fs;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustls_pki_types::CertificateDer;
@@ -98,31 +93,9 @@ pub fn renewal(issued: SystemTime, not_after: SystemTime) -> SystemTime {
     issued + lifetime.mul_f64(0.5 + 0.0001 * random as f64)
 }
 
-/// Replaces a file atomically and durably. The new file has mode 0600.
-///
-/// # Errors
-/// Returns the error of the file system.
-pub fn write_private(path: &Path, text: &str) -> io::Result<()> {
-    let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(".new");
-    let temporary = path.with_file_name(name);
-    let mut out = fs::OpenOptions::new()
-        .create(true)
-        .truncate(true)
-        .write(true)
-        .mode(0o600)
-        .open(&temporary)?;
-    out.write_all(text.as_bytes())?;
-    out.sync_all()?;
-    fs::rename(&temporary, path)?;
-    fs::File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
 
     #[test]
@@ -137,17 +110,5 @@ mod tests {
         }
         let expired = renewal(issued, issued - lifetime);
         assert_eq!(expired, issued, "renew immediately");
-    }
-
-    #[test]
-    fn a_private_file_is_replaced_atomically() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a.key");
-        write_private(&path, "a longer text").unwrap();
-        write_private(&path, "short").unwrap();
-        assert_eq!(fs::read_to_string(&path).unwrap(), "short");
-        let mode = fs::metadata(&path).unwrap().permissions().mode();
-        assert_eq!(mode & 0o777, 0o600);
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
 }

@@ -7,6 +7,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 
+use api_atomic_file::{Access, Durability, Options, Temporary};
 use serde::{Deserialize, Serialize};
 
 /// Beyond it, the directory with the oldest write is forgotten.
@@ -48,9 +49,12 @@ impl LastWrites {
             .mode(0o700)
             .create(path.with_file_name(""))?;
         let temporary = path.with_extension(format!("{}.new", std::process::id()));
-        fs::write(&temporary, serde_json::to_vec_pretty(&self)?)
-            .and_then(|()| fs::rename(&temporary, &path))
-            .inspect_err(|_| drop(fs::remove_file(&temporary)))
+        let options = Options {
+            temporary: Temporary::Reserved(temporary),
+            access: Access::Umask,
+            durability: Durability::Unsynced,
+        };
+        api_atomic_file::replace(&path, &serde_json::to_vec_pretty(&self)?, options)
     }
 }
 

@@ -8,7 +8,7 @@ use crate::IdentityError;
 
 /// Replaces a file atomically and durably. Only its owner can read it.
 pub(crate) fn write_private(path: &Path, text: &str) -> Result<(), IdentityError> {
-    api_certificate::write_private(path, text).map_err(file_error("write", path))
+    api_atomic_file::write_private(path, text).map_err(file_error("write", path))
 }
 
 pub(crate) fn read(path: &Path) -> Result<String, IdentityError> {

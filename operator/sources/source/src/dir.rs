@@ -12,6 +12,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use api_atomic_file::{Access, Durability, Options, Temporary};
 use operator_objects::spec::Event;
 use operator_objects::{Batch, Problem};
 use tokio::time::Instant;
@@ -254,9 +255,13 @@ impl DirSource {
         if additions == self.additions {
             return Ok(());
         }
-        let temporary = self.additions_file.with_extension("new");
-        fs::write(&temporary, serde_json::to_vec(&additions)?)?;
-        fs::rename(temporary, &self.additions_file)?;
+        let options = Options {
+            temporary: Temporary::Reserved(self.additions_file.with_extension("new")),
+            access: Access::Umask,
+            durability: Durability::Unsynced,
+        };
+        let json = serde_json::to_vec(&additions)?;
+        api_atomic_file::replace(&self.additions_file, &json, options)?;
         // Do not remove: this line wakes `shardway up`, which then starts the echo backends before shards serve their routes.
         tracing::info!("placeholders and echo backends changed");
         self.additions = additions;

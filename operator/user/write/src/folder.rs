@@ -1,11 +1,12 @@
 //! Reads and replaces the files of a folder that an operator watches.
 
 use std::fs::{self, TryLockError};
-use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::io;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use api_atomic_file::{Access, Durability, Options, Temporary};
 
 use crate::File;
 
@@ -96,32 +97,24 @@ impl Lock {
         }
         // The operator skips hidden files. A killed process with the same id may have left this one.
         let temporary = path.with_file_name(format!(".shardway-{}.new", std::process::id()));
-        let _ = fs::remove_file(&temporary);
-        let is_private = readers == Readers::Owner || old.is_some();
-        let mut out = fs::OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(if is_private { 0o600 } else { 0o666 })
-            .open(&temporary)?;
-        let written = out.write_all(&file.encode()).and_then(|()| {
-            if let Some(old) = old {
-                // Only root can keep another owner.
-                let _ = std::os::unix::fs::fchown(&out, Some(old.uid()), Some(old.gid()));
-                out.set_permissions(old.permissions())?;
-            }
-            out.sync_all()?;
-            // The operator does not read a file that a process has open for writing.
-            drop(out);
-            fs::rename(&temporary, &path)
-        });
-        written.inspect_err(|_| drop(fs::remove_file(&temporary)))
+        let access = match (old, readers) {
+            (Some(old), _) => Access::Like(old.into()),
+            (None, Readers::Owner) => Access::Owner,
+            (None, Readers::Usual) => Access::Umask,
+        };
+        let options = Options {
+            temporary: Temporary::Reserved(temporary),
+            access,
+            durability: Durability::OldOrNew,
+        };
+        api_atomic_file::replace(&path, &file.encode(), options)
     }
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
-    use std::os::unix::fs::PermissionsExt;
+    use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
     use super::*;
 

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::SystemTime;
 
-use api_certificate::{renewal, validity, write_private};
+use api_atomic_file::write_private;
+use api_certificate::{renewal, validity};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rcgen::{CertificateParams, KeyPair};

@@ -1,18 +1,16 @@
 //! Atomic replacement of small files.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
+
+use api_atomic_file::{Access, Durability, Options, Temporary};
 
 /// Replaces a file. After a crash it has its old or its new content. The new content is durable when this returns.
 pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let temporary = path.with_extension("new");
-    let mut file = File::create(&temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)?;
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    File::open(folder.unwrap_or(Path::new(".")))?.sync_all()
+    let options = Options {
+        temporary: Temporary::Reserved(path.with_extension("new")),
+        access: Access::Umask,
+        durability: Durability::New,
+    };
+    api_atomic_file::replace(path, bytes, options)
 }

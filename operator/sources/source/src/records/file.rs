@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api::{ObjectKey, Timestamp};
+use api_atomic_file::{Access, Durability, Options, Temporary};
 use serde::{Deserialize, Serialize};
 
 use super::shared::{Entries, Entry};
@@ -113,13 +114,13 @@ impl RecordsFile {
     }
 
     fn rewrite(&mut self, entries: &Entries) -> io::Result<()> {
-        let temporary = self.path.with_extension("json.new");
-        let mut file = fs::File::create(&temporary)?;
         let lines = entries.iter().map(|(key, entry)| line(key, Some(entry)));
-        file.write_all(lines.collect::<String>().as_bytes())?;
-        // Without the sync, a power failure can leave an empty file under the new name.
-        file.sync_all()?;
-        fs::rename(&temporary, &self.path)?;
+        let options = Options {
+            temporary: Temporary::Reserved(self.path.with_extension("json.new")),
+            access: Access::Umask,
+            durability: Durability::OldOrNew,
+        };
+        api_atomic_file::replace(&self.path, lines.collect::<String>().as_bytes(), options)?;
         (self.lines, self.is_torn) = (entries.len(), false);
         Ok(())
     }
