@@ -31,7 +31,6 @@ mod retry_window;
 mod send;
 mod shared;
 mod tls;
-mod unverified;
 mod upload;
 mod variants;
 mod verifier;

@@ -1,10 +1,11 @@
-//! Functions that the operator and the shards share to handle certificates and keys.
+//! Functions that the operator, the shards and the command line share to handle certificates and keys.
 //!
 //! **Invariants**
 //! - Operator and shards renew by the same rule: the signer alone decides the lifetime.
 //!
 //! It deliberately does not know who signs the certificates, or what the connections carry.
 
+mod any_certificate;
 mod openssl_names;
 
 use std::hash::{BuildHasher, RandomState};
@@ -15,6 +16,7 @@ use x509_parser::prelude::{
     FromDer, GeneralName, SubjectPublicKeyInfo, X509Name, oid_registry, oid2abbrev,
 };
 
+pub use self::any_certificate::AnyCertificate;
 pub use self::openssl_names::names_as_in_openssl;
 
 /// Returns the start and the end of a certificate's validity, or `None` if the certificate cannot be parsed.

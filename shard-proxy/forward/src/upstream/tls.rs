@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use api::BackendKey;
+use api_certificate::AnyCertificate;
 use api_snapshot::config::{BackendTls, Trust};
 use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
@@ -20,7 +21,6 @@ use rustls_pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 
 use super::connect_error::ConnectError;
-use super::unverified::AnyCertificate;
 use super::verifier::EndpointVerifier;
 use crate::base::log_pause::LogPause;
 use crate::protocol::credentials::{
@@ -147,7 +147,7 @@ impl UpstreamTls {
         provider.kx_groups.push(&p521::P521);
         let algorithms = provider.signature_verification_algorithms;
         let verifier: Arc<dyn ServerCertVerifier> = match is_unverified {
-            true => Arc::new(AnyCertificate(algorithms)),
+            true => Arc::new(AnyCertificate::with_proof_of_key(algorithms)),
             false => Arc::new(EndpointVerifier {
                 roots,
                 authorities: authorities.to_vec(),
