@@ -7,11 +7,11 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use futures::StreamExt;
 use http::{Request, Response};
-use hyper_util::rt::TokioIo;
+use hyper::body::Bytes;
+use operator_client::http1::{self, Stream};
 use operator_ingress::Sample;
 use serde::Serialize;
 use serde_json::json;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use crate::output::Output;
@@ -176,7 +176,7 @@ async fn compare(old: &Address, new: &Address, sample: &Sample) -> (Vec<Differen
 async fn ask(address: &Address, sample: &Sample, origin: &str) -> anyhow::Result<Answer> {
     let stream = address.connect(sample.is_tls).await?;
     let mut answer = Answer::new();
-    let response = if sample.is_tls {
+    let stream: Box<dyn Stream> = if sample.is_tls {
         let stream = unverified_tls::connect(stream, &sample.host).await?;
         let leaf = stream
             .get_ref()
@@ -185,10 +185,11 @@ async fn ask(address: &Address, sample: &Sample, origin: &str) -> anyhow::Result
             .and_then(<[_]>::first)
             .context("no certificate")?;
         answer.insert("certificate", blake3::hash(leaf).to_hex()[..12].to_owned());
-        get(stream, sample).await?
+        Box::new(stream)
     } else {
-        get(stream, sample).await?
+        Box::new(stream)
     };
+    let response = get(stream, sample).await?;
     answer.insert("status", response.status().as_str().to_owned());
     // The error pages of gateways differ.
     let is_success = response.status().is_success();
@@ -233,21 +234,13 @@ fn comparable(name: &str, value: &str, origin: &str) -> String {
 }
 
 /// The body is not read, because it can be endless.
-async fn get(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    sample: &Sample,
-) -> anyhow::Result<Response<()>> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    tokio::spawn(connection);
+async fn get(stream: Box<dyn Stream>, sample: &Sample) -> anyhow::Result<Response<()>> {
     let request = Request::get(&sample.path)
         .header("host", &sample.host)
         .header("accept", "text/html,*/*")
-        .header("user-agent", "shardway-migrate");
-    Ok(sender
-        .send_request(request.body(String::new())?)
-        .await?
-        .map(drop))
+        .header("user-agent", "shardway-migrate")
+        .body(http1::full(Bytes::new()))?;
+    Ok(http1::send_once(stream, request).await?.map(drop))
 }
 
 #[cfg(test)]

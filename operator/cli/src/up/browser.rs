@@ -13,10 +13,10 @@ use anyhow::Context;
 use futures::future::BoxFuture;
 use http::header::{ACCEPT, CONNECTION, HOST, LOCATION, UPGRADE};
 use http::{Request, Response, StatusCode};
-use http_body_util::{Either, Full};
-use hyper::body::{Bytes, Incoming};
+use http_body_util::Either;
+use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
+use operator_client::http1::{self, Body, Stream};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 
@@ -33,8 +33,6 @@ const PORT_FILE: &str = "browser-port";
 const SITES_AGE_MAX: Duration = Duration::from_secs(1);
 /// Pause after `accept` has failed.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-
-type Body = Either<Incoming, Full<Bytes>>;
 
 /// Listens on `port`, or on the first free one from [`PORT`].
 pub(super) fn listen(port: Option<u16>) -> anyhow::Result<Vec<TcpListener>> {
@@ -152,16 +150,12 @@ impl Browser {
         let stream = TcpStream::connect(site.address)
             .await
             .with_context(|| format!("connect to the Gateway at {}", site.address))?;
-        let mut response = match site.is_tls {
-            true => {
-                exchange(
-                    crate::unverified_tls::connect(stream, &host).await?,
-                    request,
-                )
-                .await?
-            }
-            false => exchange(stream, request).await?,
+        let stream: Box<dyn Stream> = if site.is_tls {
+            Box::new(crate::unverified_tls::connect(stream, &host).await?)
+        } else {
+            Box::new(stream)
         };
+        let mut response = exchange(stream, request).await?;
         let location = response
             .headers()
             .get(LOCATION)
@@ -233,17 +227,14 @@ fn site(sites: &Sites, name: &str, port: u16) -> anyhow::Result<operator_console
 
 /// Sends one request on a new connection. After a switch of protocols, for example to WebSocket, it copies bytes in both directions.
 async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    stream: Box<dyn Stream>,
     mut request: Request<Incoming>,
 ) -> anyhow::Result<Response<Incoming>> {
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    tokio::spawn(connection.with_upgrades());
     let client = request
         .headers()
         .contains_key(UPGRADE)
         .then(|| hyper::upgrade::on(&mut request));
-    let mut response = sender.send_request(request).await?;
+    let mut response = http1::send_once(stream, request.map(Either::Left)).await?;
     match client.filter(|_| response.status() == StatusCode::SWITCHING_PROTOCOLS) {
         Some(client) => {
             let gateway = hyper::upgrade::on(&mut response);
@@ -263,7 +254,7 @@ async fn exchange(
 }
 
 fn text(status: StatusCode, text: String) -> Response<Body> {
-    let mut response = Response::new(Either::Right(Full::from(text)));
+    let mut response = Response::new(http1::full(text.into()));
     *response.status_mut() = status;
     let plain = http::HeaderValue::from_static("text/plain; charset=utf-8");
     response

@@ -1,4 +1,4 @@
-//! One HTTP/1.1 connection, over any stream.
+//! A connection to an admin endpoint, which can carry one request after another.
 
 use std::any::Any;
 use std::fmt;
@@ -7,13 +7,14 @@ use std::net::SocketAddr;
 use anyhow::anyhow;
 use futures::future::BoxFuture;
 use http::StatusCode;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
+use http_body_util::LengthLimitError;
 use hyper::body::Bytes;
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper_util::rt::TokioIo;
+use hyper::client::conn::http1::SendRequest;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::AbortHandle;
+
+use crate::http1::{self, Body, Stream};
 
 /// Opens streams to one process. It displays as the address or the pod.
 pub trait Connector: fmt::Display + Send + Sync {
@@ -26,10 +27,6 @@ pub struct Link {
     stream: Box<dyn Stream>,
     guard: Box<dyn Any + Send>,
 }
-
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
 
 impl Link {
     /// `guard` is dropped when the connection is closed.
@@ -56,7 +53,7 @@ impl Connector for SocketAddr {
 
 /// It is closed when it is dropped.
 pub(crate) struct Connection {
-    sender: SendRequest<Full<Bytes>>,
+    sender: SendRequest<Body>,
     driver: AbortHandle,
     _guard: Box<dyn Any + Send>,
 }
@@ -64,10 +61,10 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) async fn open(connector: &dyn Connector) -> anyhow::Result<Self> {
         let Link { stream, guard } = connector.connect().await?;
-        let (sender, connection) = handshake(TokioIo::new(stream)).await?;
+        let (sender, driver) = http1::start(stream).await?;
         Ok(Self {
             sender,
-            driver: tokio::task::spawn(connection).abort_handle(),
+            driver,
             _guard: guard,
         })
     }
@@ -80,18 +77,16 @@ impl Connection {
     ) -> anyhow::Result<(StatusCode, Bytes)> {
         let request = request
             .header(http::header::HOST, "operator")
-            .body(Full::new(body))?;
+            .body(http1::full(body))?;
         self.sender.ready().await?;
         let response = self.sender.send_request(request).await?;
         let status = response.status();
-        let body = Limited::new(response.into_body(), bytes_max)
-            .collect()
-            .await;
+        let body = http1::read_body(response.into_body(), bytes_max).await;
         let body = body.map_err(|error| match error.is::<LengthLimitError>() {
             true => anyhow!("the response has more than {bytes_max} bytes"),
             false => anyhow!(error),
         })?;
-        Ok((status, body.to_bytes()))
+        Ok((status, body))
     }
 }
 

@@ -1,4 +1,5 @@
 //! A client for the admin endpoint of one process, for the command line and the console.
+//! They send their requests to gateways and issuers with [`http1`] too.
 //!
 //! ```text
 //!   Endpoint --Connector--> a socket, or a port that the API server forwards --HTTP/1.1--> operator or shard
@@ -6,11 +7,12 @@
 //!
 //! **Invariants**
 //! - Connections are reused, because forwarding a port takes many times longer than a request.
-//! - The connections, the time of a request and the size of a response are bounded.
+//! - An [`Endpoint`] bounds its connections, the time of a request and the size of a response.
 //!
 //! It deliberately does not know: the paths of the API, how replicas are found.
 
 mod connection;
+pub mod http1;
 
 use std::sync::Arc;
 use std::time::Duration;

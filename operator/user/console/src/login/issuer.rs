@@ -10,14 +10,14 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{Request, StatusCode, Uri};
-use http_body_util::{BodyExt, Full, Limited};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
+use hyper_util::rt::TokioIo;
+use operator_client::http1;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde::Deserialize;
+use tower::ServiceExt;
 
 use crate::config::OidcConfig;
 use crate::failure::{Failure, Result};
@@ -29,7 +29,7 @@ const DISCOVERY_AGE_MAX: Duration = Duration::from_secs(600);
 
 pub(super) struct Issuer {
     pub(super) config: OidcConfig,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    connector: HttpsConnector<HttpConnector>,
     discovered: tokio::sync::Mutex<Option<(Instant, Arc<Discovery>)>>,
 }
 
@@ -84,10 +84,7 @@ impl Issuer {
             .build();
         Ok(Self {
             config,
-            // A code and a rotating token can be sent only once, so a request must not meet a connection that the issuer has just closed.
-            client: Client::builder(TokioExecutor::new())
-                .pool_max_idle_per_host(0)
-                .build(connector),
+            connector,
             discovered: tokio::sync::Mutex::default(),
         })
     }
@@ -170,6 +167,8 @@ impl Issuer {
         })
     }
 
+    /// Sends a request on a new connection. A code and a rotating token can be sent only once, so
+    /// a request must not meet a connection that the issuer has just closed.
     async fn send(
         &self,
         request: http::request::Builder,
@@ -177,17 +176,22 @@ impl Issuer {
     ) -> Result<(StatusCode, Bytes)> {
         let request = request
             .header(ACCEPT, "application/json")
-            .body(Full::from(body));
-        let request = request.map_err(|error| failed(error.to_string()))?;
+            .body(http1::full(body.into()));
+        let mut request = request.map_err(|error| failed(error.to_string()))?;
+        let connect = self.connector.clone().oneshot(request.uri().clone());
+        http1::to_origin_form(&mut request).map_err(|error| failed(error.to_string()))?;
         let exchange = async {
-            let response = self.client.request(request).await;
+            let stream = connect
+                .await
+                .map_err(|error| failed(format!("client error (Connect): {}", Chain(&*error))))?;
+            let response = http1::send_once(Box::new(TokioIo::new(stream)), request).await;
             let (head, body) = response
-                .map_err(|error| failed(Chain(&error).to_string()))?
+                .map_err(|error| failed(format!("client error (SendRequest): {}", Chain(&error))))?
                 .into_parts();
-            let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+            let body = http1::read_body(body, BODY_BYTES_MAX).await;
             Ok((
                 head.status,
-                body.map_err(|error| failed(error.to_string()))?.to_bytes(),
+                body.map_err(|error| failed(error.to_string()))?,
             ))
         };
         tokio::time::timeout(TIMEOUT, exchange)
