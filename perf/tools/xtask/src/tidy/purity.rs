@@ -15,6 +15,7 @@ const EFFECTS: &[&str] = &[
     "Instant::now",
     "SystemTime::now",
     "std::fs",
+    "api_atomic_file",
     "std::env",
     "std::process",
     "std::thread",
