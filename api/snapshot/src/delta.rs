@@ -243,8 +243,15 @@ impl Delta {
 
     /// The level that it needs. Cost: O(operations).
     pub fn level(&self) -> Level {
-        let entries = self.gateways.iter().map(|of| Level::of_ops(&of.ops));
-        let specs = (!self.specs.is_empty()).then_some(Level::SPECS);
+        // The stage that writes a fact checks its level, and older programs can ignore the origin.
+        let Self {
+            facts: _,
+            gateways,
+            origin: _,
+            specs,
+        } = self;
+        let entries = gateways.iter().map(|of| Level::of_ops(&of.ops));
+        let specs = (!specs.is_empty()).then_some(Level::SPECS);
         entries.chain(specs).max().unwrap_or_default()
     }
 

@@ -7,15 +7,28 @@
 //! | 3 | the entries and facts of SecurityPolicies, TrafficPolicies and BackendPolicies; `headers` in listeners; earlier specs; the facts of pins, Rollbacks and stages |
 //! | 4 | the strategy Additive; the entries for `targetSelectors`; live specs in pins; owners of hostnames; the facts of guests, usage and reserved names; `whileAsleep` and `actions` in rules; revoked certificates; the options of `oidc`, `jwt`, `cors`, `authorization` and `extAuth`; brotli and `responseHeaders`; `alpn`, `earlyHints`, `http3` and `ingressNginx` in listeners; `failover`, `proxyProtocol` and `loadBalancing.scope` in backends |
 //!
-//! See `operator/design/0017-format-levels.md` before you add a variant or a field.
+//! Each type that an entry can contain implements [`NeedsLevel`] in a module below this one. See
+//! `operator/design/0017-format-levels.md` before you add a variant or a field.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
+
+mod backends;
+mod gateways;
+mod keys;
+mod needs;
+mod policies;
+mod rules;
+#[cfg(test)]
+mod tests;
 
 use std::fmt;
 
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use crate::backend_settings::BackendSettings;
-use crate::config::{ClientField, Filter, PolicyField};
+pub use self::needs::NeedsLevel;
 use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
 
 /// A format level. Nothing that is committed needs more than the active level of the state.
@@ -30,6 +43,10 @@ impl Level {
     pub const FIRST: Self = Self(1);
     /// The first level with stored specs.
     pub const SPECS: Self = Self(2);
+    /// The first level with `headerCase` and `dotSegments`.
+    pub const SPELLING: Self = Self(2);
+    /// The first level with `headers` in listeners.
+    pub const ADDED_HEADERS: Self = Self(3);
     /// The first level with policies for requests and backends.
     pub const POLICIES: Self = Self(3);
     /// The first level with earlier specs, pins and stages.
@@ -58,6 +75,8 @@ impl Level {
     pub const NGINX_HEADERS: Self = Self(4);
     /// The first level with `actions`.
     pub const ACTIONS: Self = Self(4);
+    /// The first level with `whileAsleep`.
+    pub const WHILE_ASLEEP: Self = Self(4);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(4);
 
@@ -68,11 +87,23 @@ impl Level {
 
     /// The level that an encoded entry needs. One that this program cannot decode counts as [`Level::FIRST`]: each shard refuses it.
     pub fn of_entry(key: &[u8], bytes: &[u8]) -> Self {
-        if GatewayEntryKey::is_selected(key) {
-            return Self::SELECTORS;
+        Self::of_key(key).max(Self::of_value(bytes))
+    }
+
+    fn of_key(key: &[u8]) -> Self {
+        let mut decoder = minicbor::Decoder::new(key);
+        match decoder.array().and_then(|_| decoder.u8()) {
+            // The keys of Gateways, listeners and rules are most keys, and need not be decoded.
+            Ok(0..=2) | Err(_) => Self::FIRST,
+            Ok(_) => {
+                decode::<GatewayEntryKey>("entry key", key).map_or(Self::FIRST, |key| key.level())
+            }
         }
+    }
+
+    fn of_value(bytes: &[u8]) -> Self {
         if let Some(level) = GatewayEntry::marked_level(bytes) {
-            return Self(level);
+            return level;
         }
         // Rules are most of the entries, and need not be decoded.
         if !GatewayEntry::is_listener_with_extensions(bytes) {
@@ -81,9 +112,7 @@ impl Level {
         let Ok(GatewayEntry::Listener(listener)) = decode("entry", bytes) else {
             return Self::FIRST;
         };
-        let settings = listener.client_settings.iter();
-        let levels = settings.map(|setting| setting.field.level());
-        levels.max().unwrap_or_default()
+        listener.client_settings.level()
     }
 
     /// The level that operations on entries need.
@@ -107,61 +136,16 @@ impl fmt::Display for Level {
     }
 }
 
-impl GatewayEntryKey {
-    /// Whether an encoded key is that of a policy for an object that a selector has found.
-    fn is_selected(key: &[u8]) -> bool {
-        let mut decoder = minicbor::Decoder::new(key);
-        // Rules are most of the entries, and need not be decoded.
-        decoder
-            .array()
-            .and_then(|_| decoder.u8())
-            .is_ok_and(|variant| variant == 3)
-            && matches!(decode("entry key", key), Ok(Self::Policy(_, position)) if position > u16::MAX.into())
-    }
-}
-
-impl ClientField {
-    /// The level that this value needs.
-    pub fn level(&self) -> Level {
+impl GatewayEntry {
+    /// The level that the number of the encoded entry states. For the client settings of a
+    /// listener, [`Level::of_entry`] decodes the entry instead.
+    pub(crate) fn level_to_mark(&self) -> Level {
         match self {
-            Self::Alpn(_) | Self::EarlyHints(_) | Self::Http3(_) => Level::CONNECTION_OPTIONS,
-            Self::IngressNginx(_) => Level::NGINX_HEADERS,
-            Self::Headers(_) => Level(3),
-            Self::HeaderCase(_) => Level(2),
-            Self::Paths(paths) if paths.dot_segments.is_some() => Level(2),
-            _ => Level::FIRST,
-        }
-    }
-}
-
-impl Filter {
-    /// The level that a rule with this filter needs.
-    pub fn level(&self) -> Level {
-        if self.needs_level_4() {
-            Level(4)
-        } else {
-            Level::FIRST
-        }
-    }
-}
-
-impl PolicyField {
-    /// The level that this value needs.
-    pub fn level(&self) -> Level {
-        if self.needs_level_4() {
-            Level::POLICY_OPTIONS
-        } else {
-            Level::POLICIES
-        }
-    }
-}
-
-impl BackendSettings {
-    /// The level that it needs.
-    pub fn level(&self) -> Level {
-        match self.hashes_backends.or(self.fails_over).is_some() || self.proxy_protocol.is_some() {
-            true => Level::CONNECTION_OPTIONS,
-            false => Level::POLICIES,
+            Self::Gateway(gateway) => gateway.level(),
+            Self::Listener(listener) => listener.level_without_client_settings(),
+            Self::Rule(rule) => rule.level(),
+            Self::StreamRule(rule) => rule.level(),
+            Self::Policy(policy) => policy.level(),
         }
     }
 }

@@ -62,6 +62,6 @@ pub use entries::{DecodeError, Op, decode, decode_exactly, encode, encode_large,
 pub use entry_set::EntrySet;
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;
-pub use level::Level;
+pub use level::{Level, NeedsLevel};
 pub use spec_set::SpecSet;
 pub use state::{Activation, Applied, RestoreError, RoutingSnapshot};

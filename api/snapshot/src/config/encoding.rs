@@ -3,20 +3,25 @@
 //! A listener with filters or client settings has its own number. Older shards ignore unknown fields, so they would serve it without its
 //! authorizer. They reject an unknown number.
 //!
-//! An entry that needs format level 3 has [`LEVEL_3`] added to its number, so that its level is known without decoding it.
+//! An entry that needs format level 3 or higher has one of [`MARKS`] added to its number, so that its level is known without decoding it.
 //!
 //! A rule with a [`RuleSpec::stand_in`] is encoded as that stand-in, with the real rule in a field that older shards ignore. They would
 //! reject the whole revision otherwise, and hold back all changes of the Gateway until the last of them is upgraded.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
-use super::{BackendTarget, Filter, GatewayEntry, RuleSpec, Trust};
+use super::{Filter, GatewayEntry, RuleSpec};
+use crate::Level;
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
-const LEVEL_3: u8 = 16;
-/// The same for level 4.
-const LEVEL_4: u8 = 32;
+/// What each level from 3 on adds to the number of an entry, highest first. A higher
+/// [`Level::MAX`] does not compile without its mark.
+const MARKS: [(Level, u8); Level::MAX.0 as usize - 2] = [(Level(4), 32), (Level(3), 16)];
 
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.
@@ -25,19 +30,17 @@ impl GatewayEntry {
     }
 
     /// The level that the number of an encoded entry states, if any.
-    pub(crate) fn marked_level(bytes: &[u8]) -> Option<u32> {
-        match number(bytes)? {
-            LEVEL_4.. => Some(4),
-            LEVEL_3.. => Some(3),
-            _ => None,
-        }
+    pub(crate) fn marked_level(bytes: &[u8]) -> Option<Level> {
+        let (level, _) = mark_in(number(bytes)?.into())?;
+        Some(level)
     }
+}
 
-    fn needs_level_3(&self) -> bool {
-        let mut settings = self.targets().filter_map(BackendTarget::tls);
-        matches!(self, Self::Policy(policy) if !policy.fits_first_level())
-            || settings.any(|tls| tls.trust == Trust::Unverified)
-    }
+/// The element of [`MARKS`] that the number of an entry includes.
+fn mark_in(number: i64) -> Option<(Level, u8)> {
+    MARKS
+        .into_iter()
+        .find(|(_, mark)| number >= i64::from(*mark))
 }
 
 fn number(bytes: &[u8]) -> Option<u8> {
@@ -52,25 +55,9 @@ impl<C> Encode<C> for GatewayEntry {
         encoder: &mut Encoder<W>,
         _: &mut C,
     ) -> Result<(), encode::Error<W::Error>> {
-        let base = match self {
-            Self::Rule(rule)
-                if rule
-                    .backends
-                    .iter()
-                    .flat_map(|backend| &backend.filters)
-                    .chain(&rule.filters)
-                    .any(Filter::needs_level_4) =>
-            {
-                LEVEL_4
-            }
-            Self::Policy(policy) if policy.merging.is_additive => LEVEL_4,
-            Self::Policy(policy) if policy.fields.iter().any(super::PolicyField::needs_level_4) => {
-                LEVEL_4
-            }
-            Self::Gateway(spec) if spec.host_owners.is_some() => LEVEL_4,
-            _ if self.needs_level_3() => LEVEL_3,
-            _ => 0,
-        };
+        let needed = self.level_to_mark();
+        let mark = MARKS.into_iter().find(|(level, _)| *level <= needed);
+        let base = mark.map_or(0, |(_, mark)| mark);
         match self {
             Self::Gateway(spec) => encoder.encode((base, [spec])),
             Self::Listener(spec) if spec.has_extensions() => encoder.encode((base + 5, [spec])),
@@ -89,12 +76,8 @@ impl<C> Encode<C> for GatewayEntry {
 impl<C> Decode<'_, C> for GatewayEntry {
     fn decode(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Self, decode::Error> {
         let (length, mut number) = (decoder.array()?, decoder.i64()?);
-        if let Some(base) = [LEVEL_4, LEVEL_3]
-            .map(i64::from)
-            .into_iter()
-            .find(|base| number >= *base)
-        {
-            number -= base;
+        if let Some((_, mark)) = mark_in(number) {
+            number -= i64::from(mark);
         }
         match (length, number, decoder.array()?) {
             (Some(2), 0, Some(1)) => decoder.decode().map(Self::Gateway),

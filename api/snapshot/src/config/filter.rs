@@ -10,7 +10,6 @@ use super::{
 
 /// A filter. Filters apply in order; [`Filter::Redirect`] and [`Filter::Fail`] answer the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
-#[non_exhaustive]
 pub enum Filter {
     /// Changes the request's headers.
     #[n(0)]
@@ -74,10 +73,6 @@ pub enum Filter {
 }
 
 impl Filter {
-    pub(crate) fn needs_level_4(&self) -> bool {
-        matches!(self, Self::WhileAsleep { .. } | Self::Actions(_))
-    }
-
     /// Whether it is [`Filter::WhileAsleep`].
     pub fn is_while_asleep(&self) -> bool {
         matches!(self, Self::WhileAsleep { .. })

@@ -26,24 +26,6 @@ pub struct PolicySpec {
     pub merging: Merging,
 }
 
-impl PolicySpec {
-    /// Whether shards of format level 1 enforce all of it.
-    pub fn fits_first_level(&self) -> bool {
-        let is_list = |field: &PolicyField| matches!(field, PolicyField::ClientAddresses(_));
-        let is_known = match self.target {
-            PolicyTarget::Gateway
-            | PolicyTarget::Listener(_)
-            | PolicyTarget::Route(_)
-            | PolicyTarget::Rule(..) => true,
-            PolicyTarget::Class(_)
-            | PolicyTarget::Tenant(_)
-            | PolicyTarget::ListenerSet(_)
-            | PolicyTarget::NamedRule(..) => false,
-        };
-        is_known && self.merging.is_default() && self.fields.iter().all(is_list)
-    }
-}
-
 /// The fields of a policy that decide how its other fields combine.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize)]
 pub struct Merging {

@@ -1,4 +1,8 @@
 //! One field of a SecurityPolicy or a TrafficPolicy: its name, its references and its summary.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 use std::fmt;
 
@@ -6,9 +10,9 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{
-    ApiKeyAuth, AuthProtocol, Authorization, BackendTarget, BasicAuth, ClientAddresses, Coding,
-    Compression, Concurrency, Cors, ErrorPage, HeaderChanges, JwtAuth, KeySource, LimitKey,
-    NameValue, OidcLogin, PageBody, PolicyAuthorizer, PolicyTimeouts, Processor, RateLimit, Retry,
+    ApiKeyAuth, Authorization, BackendTarget, BasicAuth, ClientAddresses, Compression, Concurrency,
+    Cors, ErrorPage, HeaderChanges, JwtAuth, KeySource, LimitKey, NameValue, OidcLogin, PageBody,
+    PolicyAuthorizer, PolicyTimeouts, Processor, RateLimit, Retry,
 };
 use crate::policy_facts::PolicyDataKey;
 
@@ -111,29 +115,6 @@ impl PolicyField {
         }
     }
 
-    pub(crate) fn needs_level_4(&self) -> bool {
-        match self {
-            Self::Jwt(jwt) => jwt.providers.iter().any(|one| one.tenants.is_some()),
-            Self::Oidc(login) => !login.options.is_default(),
-            Self::Authorization(authorization) => {
-                let mut rules = authorization.rules.iter();
-                rules.any(|rule| rule.wildcard_claims.is_some() || rule.clients.is_some())
-            }
-            Self::ExtAuth(authorizer) => {
-                authorizer.options.needs_level_4()
-                    || matches!(&authorizer.filter.protocol, AuthProtocol::Http { path_prefix, .. } if path_prefix.contains('?'))
-            }
-            Self::Compression(compression) => compression.codings.contains(&Coding::Brotli),
-            Self::Cors(cors) => cors.matches_one_label.is_some(),
-            Self::ErrorPages(pages) => pages.iter().any(|page| page.new_status.is_some()),
-            Self::ResponseHeaders(_)
-            | Self::DefaultHeaders(_)
-            | Self::RemovedHeaders(_)
-            | Self::Processors(_) => true,
-            _ => false,
-        }
-    }
-
     /// The backends that it calls.
     pub fn targets(&self) -> Vec<&BackendTarget> {
         match self {
@@ -156,7 +137,22 @@ impl PolicyField {
                     PageBody::Inline(_) | PageBody::Data(_) => None,
                 }))
             }
-            _ => Vec::new(),
+            Self::ClientAddresses(_)
+            | Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Authorization(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Compression(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_) => Vec::new(),
         }
     }
 
@@ -178,7 +174,22 @@ impl PolicyField {
                     PageBody::Inline(_) | PageBody::Data(_) => None,
                 }))
             }
-            _ => Vec::new(),
+            Self::ClientAddresses(_)
+            | Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Authorization(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Compression(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_) => Vec::new(),
         }
     }
 
@@ -204,7 +215,22 @@ impl PolicyField {
                     PageBody::Inline(_) | PageBody::Backend(_) => None,
                 }))
             }
-            _ => Vec::new(),
+            Self::ClientAddresses(_)
+            | Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Compression(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_)
+            | Self::Processors(_) => Vec::new(),
         }
     }
 
@@ -214,15 +240,57 @@ impl PolicyField {
             Self::Oidc(login) => login.backend.is_none(),
             Self::Jwt(jwt) => {
                 let mut sources = jwt.providers.iter().map(|provider| &provider.keys);
-                sources.any(|keys| matches!(keys, KeySource::Remote { backend: None, .. }))
+                sources.any(|keys| match keys {
+                    KeySource::Remote { backend, .. } => backend.is_none(),
+                    KeySource::Data(_) => false,
+                })
             }
-            _ => false,
+            Self::ClientAddresses(_)
+            | Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Compression(_)
+            | Self::ErrorPages(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_)
+            | Self::Processors(_) => false,
         }
     }
 
     /// Whether it needs the [`GatewaySecret`](crate::policy_facts::GatewaySecret).
     pub const fn needs_gateway_secret(&self) -> bool {
-        matches!(self, Self::Oidc(_) | Self::RateLimits(_))
+        match self {
+            Self::Oidc(_) | Self::RateLimits(_) => true,
+            Self::ClientAddresses(_)
+            | Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Jwt(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::Compression(_)
+            | Self::ErrorPages(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_)
+            | Self::Processors(_) => false,
+        }
     }
 }
 

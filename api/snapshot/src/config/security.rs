@@ -201,7 +201,7 @@ pub struct LoginOptions {
 }
 
 impl LoginOptions {
-    pub(super) fn is_default(&self) -> bool {
+    fn is_default(&self) -> bool {
         *self == Self::default()
     }
 }
@@ -315,16 +315,6 @@ pub struct AuthorizerOptions {
     #[n(10)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure_status: Option<u16>,
-}
-
-impl AuthorizerOptions {
-    pub(super) fn needs_level_4(&self) -> bool {
-        let mut urls = self.exact_target.iter().chain(&self.sign_in_url);
-        self.call_headers.is_some()
-            || self.signs_in_all.is_some()
-            || self.failure_status.is_some()
-            || urls.any(|url| url.contains('$'))
-    }
 }
 
 /// `extAuth.cache`.

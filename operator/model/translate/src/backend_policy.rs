@@ -2,6 +2,7 @@
 
 use api::condition::reasons;
 use api::{BackendKey, Kind};
+use api_snapshot::NeedsLevel;
 use api_snapshot::backend_settings::BackendSettings;
 use api_snapshot::config::{BackendTls, Trust};
 use operator_index::{Index, ServiceKey};

@@ -356,7 +356,12 @@ fn below_their_level_policies_close_their_targets_with_entries_that_old_shards_e
         .entries(&GatewayKey::new("a", "web"))
         .values()
     {
-        assert!(!matches!(entry, GatewayEntry::Policy(policy) if !policy.fits_first_level()));
+        if let GatewayEntry::Policy(policy) = entry {
+            assert_eq!(
+                api_snapshot::NeedsLevel::level(policy),
+                api_snapshot::Level::FIRST
+            );
+        }
     }
     world.assert_status(Kind::TrafficPolicy, "needs format level 3");
 

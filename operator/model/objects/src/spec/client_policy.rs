@@ -1,8 +1,8 @@
 //! ClientPolicy.
 
 use api::{Problem, problem};
-use api_snapshot::Level;
 use api_snapshot::config::ClientField;
+use api_snapshot::{Level, NeedsLevel};
 
 use super::meta::Meta;
 use super::tls::PolicyTargetRef;
@@ -31,14 +31,14 @@ impl ClientPolicy {
     }
 
     pub(super) fn level(&self) -> Level {
-        self.fields
-            .iter()
-            .map(ClientField::level)
-            .max()
-            .unwrap_or_default()
+        self.fields.level()
     }
 
     /// Without these fields, requests get the stricter default.
+    #[deny(
+        clippy::wildcard_enum_match_arm,
+        clippy::match_wildcard_for_single_variants
+    )]
     pub(super) fn limit_to(&mut self, level: Level) {
         let mistakes = &mut self.mistakes;
         self.fields.retain_mut(|field| {
@@ -51,7 +51,8 @@ impl ClientPolicy {
                     paths.dot_segments = None;
                     ("paths.dotSegments", true)
                 }
-                _ => (field.name(), false),
+                // A field that restricts clients must fail closed instead.
+ClientField::ClientIp(_) | ClientField::ProxyProtocol(_) | ClientField::Tls(_) | ClientField::ClientCertificate(_) | ClientField::Timeouts(_) | ClientField::Limits(_) | ClientField::HeaderCase(_) | ClientField::Headers(_) | ClientField::Alpn(_) | ClientField::EarlyHints(_) | ClientField::IngressNginx(_) | ClientField::Http3(_) => (field.name(), false),
             };
             mistakes.push(problem!("spec.{name}", "needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
             ));

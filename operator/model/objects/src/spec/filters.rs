@@ -1,7 +1,7 @@
 //! The filter ExternalAuth, and the kind RouteFilter.
 
-use api_snapshot::Level;
 use api_snapshot::config::Filter;
+use api_snapshot::{Level, NeedsLevel};
 use serde::{Deserialize, Serialize};
 
 use super::meta::Meta;

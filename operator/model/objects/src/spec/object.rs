@@ -1,7 +1,7 @@
 //! An object of any kind.
 
 use api::{Kind, ObjectKey};
-use api_snapshot::Level;
+use api_snapshot::{Level, NeedsLevel};
 
 use super::backend::{BackendTrafficPolicy, XBackend};
 use super::backend_policy::BackendPolicy;
@@ -152,6 +152,10 @@ impl Object {
     }
 
     /// The format level that the entries from this object need.
+    #[deny(
+        clippy::wildcard_enum_match_arm,
+        clippy::match_wildcard_for_single_variants
+    )]
     pub fn level(&self) -> Level {
         match self {
             Self::ClientPolicy(policy) => policy.level(),
@@ -166,7 +170,26 @@ impl Object {
             {
                 Level::FIRST_USE
             }
-            _ => Level::FIRST,
+            Self::GatewayClass(_)
+            | Self::Gateway(_)
+            | Self::ListenerSet(_)
+            | Self::Route(_)
+            | Self::BackendTlsPolicy(_)
+            | Self::TelemetryPolicy(_)
+            | Self::XBackend(_)
+            | Self::BackendTrafficPolicy(_)
+            | Self::ClusterTrustBundle(_)
+            | Self::Ingress(_)
+            | Self::IngressClass(_)
+            | Self::ReferenceGrant(_)
+            | Self::Namespace(_)
+            | Self::Service(_)
+            | Self::EndpointSlice(_)
+            | Self::Secret(_)
+            | Self::ConfigMap(_)
+            | Self::ShardPool(_)
+            | Self::Tenant(_)
+            | Self::Crd(_) => Level::FIRST,
         }
     }
 

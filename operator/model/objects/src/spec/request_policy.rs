@@ -1,8 +1,8 @@
 //! SecurityPolicy and TrafficPolicy. They differ only in their fields, and in what a mistake does.
 
 use api::{Kind, ObjectKey, RouteKind};
-use api_snapshot::Level;
 use api_snapshot::config::{Merging, PolicyField};
+use api_snapshot::{Level, NeedsLevel};
 
 use super::meta::Meta;
 use super::references::BackendRef;
@@ -43,26 +43,21 @@ pub struct PolicyBackend {
 impl RequestPolicy {
     /// The format level that its entries need.
     pub fn level(&self) -> Level {
-        match self.targets[..self.own_target_count]
-            .iter()
-            .any(|target| target.selector.is_some())
-        {
-            true => Level::SELECTORS,
-            false if self.merging.is_additive => Level::ADDITIVE,
-            // An older operator would read the Secret with this name in the namespace of the policy.
-            false
-                if self
-                    .data_objects()
-                    .any(|object| object.namespace != *self.meta.namespace) =>
-            {
-                Level::POLICY_OPTIONS
-            }
-            false => self
-                .fields
-                .iter()
-                .map(PolicyField::level)
-                .fold(Level::POLICIES, Level::max),
+        let mut level = Level::POLICIES
+            .max(self.merging.level())
+            .max(self.fields.level());
+        let own_targets = &self.targets[..self.own_target_count];
+        if own_targets.iter().any(|target| target.selector.is_some()) {
+            level = level.max(Level::SELECTORS);
         }
+        // An older operator would read the Secret with this name in the namespace of the policy.
+        if self
+            .data_objects()
+            .any(|object| object.namespace != *self.meta.namespace)
+        {
+            level = level.max(Level::POLICY_OPTIONS);
+        }
+        level
     }
 
     /// Number of the `targets` that get its fields.
