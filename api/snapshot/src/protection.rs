@@ -1,6 +1,10 @@
 //! The one definition of what protects a request. [pure]
 //!
 //! The matches over [`Filter`] and [`PolicyField`] have no wildcard, so a new variant does not compile until it states what it restricts.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 mod addresses;
 
@@ -83,8 +87,9 @@ impl Filter {
             Self::Cors(cors) => Some(Restriction::Cors(cors.clone())),
             Self::BodyLimit(bytes) => Some(Restriction::BodyLimit(*bytes)),
             Self::Actions(actions) => {
-                let refusing = actions.iter().filter(|action| {
-                    matches!(&action.answer, Some(ActionAnswer::Direct(response)) if response.status >= 400)
+                let refusing = actions.iter().filter(|action| match &action.answer {
+                    Some(ActionAnswer::Direct(response)) => response.status >= 400,
+                    Some(ActionAnswer::Redirect(..)) | None => false,
                 });
                 let conditions = Vec::from_iter(refusing.map(|action| action.conditions.clone()));
                 (!conditions.is_empty()).then_some(Restriction::Actions(conditions))
@@ -126,6 +131,57 @@ impl PolicyField {
             | Self::ResponseHeaders(_)
             | Self::DefaultHeaders(_)
             | Self::ErrorPages(_) => false,
+        }
+    }
+
+    /// Whether the Overrides of all levels apply together. Otherwise, the least specific one wins.
+    pub const fn is_enforced_by_each_level(&self) -> bool {
+        match self {
+            Self::ClientAddresses(_) | Self::RateLimits(_) | Self::Processors(_) => true,
+            Self::Failed
+            | Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Jwt(_)
+            | Self::Oidc(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::Compression(_)
+            | Self::ErrorPages(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_) => false,
+        }
+    }
+
+    /// Whether it also applies to connections that do not carry HTTP.
+    pub const fn applies_to_connections(&self) -> bool {
+        match self {
+            Self::ClientAddresses(_) | Self::Failed => true,
+            Self::Cors(_)
+            | Self::Csrf(_)
+            | Self::ApiKey(_)
+            | Self::BasicAuth(_)
+            | Self::Jwt(_)
+            | Self::Oidc(_)
+            | Self::Authorization(_)
+            | Self::ExtAuth(_)
+            | Self::Timeouts(_)
+            | Self::Retry(_)
+            | Self::BodyLimit(_)
+            | Self::RateLimits(_)
+            | Self::Compression(_)
+            | Self::ErrorPages(_)
+            | Self::Concurrency(_)
+            | Self::ResponseHeaders(_)
+            | Self::DefaultHeaders(_)
+            | Self::RemovedHeaders(_)
+            | Self::Processors(_) => false,
         }
     }
 

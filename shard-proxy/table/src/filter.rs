@@ -1,4 +1,8 @@
 //! The filters that need only the head of a message, and never wait.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 use std::sync::Arc;
 
@@ -67,8 +71,16 @@ pub(crate) fn compile_filter(filter: Filter) -> Result<CompiledFilter, InvalidVa
             let (status, headers, body) = compile_response(response)?;
             CompiledFilter::DirectResponse(status, headers, body)
         }
-        // Skipping a filter that this version does not support could expose the backend.
-        _ => CompiledFilter::Fail(500),
+        // A rule takes these out of its list first. In any other place they cannot run, and
+        // skipping one could expose the backend.
+        Filter::Cors(_)
+        | Filter::Mirror(_)
+        | Filter::ExternalAuth(_)
+        | Filter::SessionPersistence(_)
+        | Filter::BodyMatch(_)
+        | Filter::BodyLimit(_)
+        | Filter::WhileAsleep { .. }
+        | Filter::Actions(_) => CompiledFilter::Fail(500),
     })
 }
 

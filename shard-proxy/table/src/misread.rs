@@ -14,7 +14,6 @@ use crate::filter::CompiledFilter;
 use crate::message::target::PathForm;
 use crate::request::{Lookup, RequestView};
 use crate::rule::Rule;
-use crate::step::Step;
 use crate::table::{Match, Outcome, SubTable};
 
 impl<B> SubTable<B> {
@@ -108,13 +107,7 @@ impl<B> Routed<'_, B> {
 
     fn has_checks(&self, found: &Match<'_, B>) -> bool {
         let policies = self.table.policies(&found.listener.key, Some(found.rule));
-        let mut inherited = policies.into_iter().flat_map(|policies| &policies.steps);
-        found
-            .rule
-            .steps
-            .iter()
-            .any(|step| step.is_check() || step.depends_on_path())
-            || inherited.any(Step::depends_on_path)
+        found.rule.has_checks || policies.is_some_and(|policies| policies.depends_on_path)
     }
 
     fn bypasses_rule(&self, reading: &str) -> bool {
@@ -172,9 +165,21 @@ fn path_condition<'a, B>(found: &Match<'a, B>) -> &'a PathCondition {
     &found.rule.matches[usize::from(found.index)].path
 }
 
+#[deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 fn replaces_prefix<B>(rule: &Rule<B>) -> bool {
     let of_backends = rule.backends.iter().flat_map(|backend| &backend.filters);
-    rule.filters().chain(of_backends).any(|filter| {
-        matches!(filter, CompiledFilter::Rewrite(to) if matches!(to.path, Some(PathChange::Prefix(_))))
-    })
+    rule.filters()
+        .chain(of_backends)
+        .any(|filter| match filter {
+            CompiledFilter::Rewrite(to) => matches!(to.path, Some(PathChange::Prefix(_))),
+            CompiledFilter::RequestHeaders(_)
+            | CompiledFilter::ResponseHeaders(_)
+            | CompiledFilter::Redirect(_)
+            | CompiledFilter::Fail(_)
+            | CompiledFilter::PathRewrite(_)
+            | CompiledFilter::DirectResponse(..) => false,
+        })
 }

@@ -2,6 +2,10 @@
 //!
 //! A listener has the merged policies of itself and of everything above it. Only a rule with a policy or an early filter of its own has
 //! other ones. So a policy on a Gateway with 5,000 routes changes no rule.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 mod conflicts;
 mod field;
@@ -254,7 +258,12 @@ impl<B: Clone> PolicyTable<B> {
             .filter(|entry| match &entry.target {
                 PolicyTarget::Rule(_, index) => *index == rule.index,
                 PolicyTarget::NamedRule(_, name) => rule.name == Some(name),
-                _ => true,
+                PolicyTarget::Class(_)
+                | PolicyTarget::Tenant(_)
+                | PolicyTarget::Gateway
+                | PolicyTarget::ListenerSet(_)
+                | PolicyTarget::Listener(_)
+                | PolicyTarget::Route(_) => true,
             });
         let own = Vec::from_iter(own);
         if own.is_empty() && rule.filters.is_empty() {
@@ -315,6 +324,8 @@ impl<B> PolicyEntry<B> {
                 strategy: spec.merging.strategy(&field),
                 level: spec.target.level(),
                 needs_only_one: spec.merging.needs_only_one,
+                is_enforced_by_each_level: field.is_enforced_by_each_level(),
+                applies_to_connections: field.applies_to_connections(),
                 effect: Effect::compile(field, &key.0, &spec.target, make_backend)?,
             }))
         });

@@ -43,6 +43,8 @@ pub struct Rule<B> {
     pub(crate) policies: RulePolicies<B>,
     /// Hash of the entry, subtracted from the table's hash when the rule is removed.
     pub(crate) entry_hash: SetHash,
+    /// Whether one of its own steps is a check, or decides by the path.
+    pub(crate) has_checks: bool,
     /// `None` for most rules. A shard has about 100,000 rules.
     rare: Option<Box<RareParts<B>>>,
 }
@@ -197,9 +199,11 @@ impl<B> Rule<B> {
         let extensions = RuleExtensions::take(&mut spec)?;
         let mut steps = Step::of_filters(spec.filters, make_backend)?;
         if extensions.as_ref().is_some_and(|of| of.has_session()) {
-            let last_check = steps.iter().rposition(Step::is_check);
+            let last_check = steps.iter().rposition(|step| step.properties().is_check);
             steps.insert(last_check.map_or(0, |at| at + 1), Step::Session);
         }
+        let mut properties = steps.iter().map(Step::properties);
+        let has_checks = properties.any(|step| step.is_check || step.depends_on_path);
         let mut matches: Box<[CompiledMatch]> = spec
             .matches
             .into_iter()
@@ -255,6 +259,7 @@ impl<B> Rule<B> {
             attachments: spec.attachments.as_slice().into(),
             policies: RulePolicies::default(),
             entry_hash,
+            has_checks,
             rare: (!rare.is_empty()).then(|| Box::new(rare)),
         })
     }

@@ -6,7 +6,7 @@
 //!                --> Need(Need)       the caller must do something, then call Run::pass or Run::try_next_alternative
 //! ```
 //! The proxy performs a need, and `shardway explain` reports it. Steps see a request only through [`RequestHead`]. A step that
-//! concerns the response notes this in [`ResponseHooks`]. `policy/merge.rs` has the order of the fields.
+//! concerns the response notes this in [`ResponseHooks`]. `step/properties.rs` has the order of the fields.
 
 mod actions;
 pub(crate) mod address;
@@ -25,6 +25,7 @@ mod identity;
 mod login;
 mod password;
 mod processor;
+mod properties;
 mod rate_limit;
 mod response;
 mod session_claims;
@@ -52,6 +53,7 @@ pub use self::identity::{ClaimHeaders, Identity, claim_values};
 pub use self::login::{Login, LoginPath, Logins};
 pub use self::password::Password;
 pub use self::processor::Processor;
+pub(crate) use self::properties::{Credential, Stage};
 pub(crate) use self::rate_limit::LimitStage;
 pub use self::rate_limit::RateLimit;
 pub use self::response::{BodyChange, ResponseHooks};
@@ -380,43 +382,11 @@ impl<B> Step<B> {
         }
     }
 
-    /// The headers from which it reads a key or a token.
-    pub(crate) fn credential_headers(&self) -> impl Iterator<Item = &HeaderName> {
-        let places = match self {
-            Self::ApiKey(key) => Some(&key.places),
-            Self::Token(token) => Some(&token.places),
-            _ => None,
-        };
-        places.into_iter().flat_map(credential::Places::headers)
-    }
-
-    /// Whether it decides by the path, so that the backend must get the form of the path that it has seen.
-    pub(crate) fn depends_on_path(&self) -> bool {
-        match self {
-            Self::ExternalAuth(_) => true,
-            Self::Processor(processor) => processor.spec.is_enforced(),
-            Self::Actions(actions) => actions.answers_by_path(),
-            Self::Authorization(authorization) => authorization.has_paths(),
-            Self::Alternative(alternative) => alternative.step.depends_on_path(),
-            _ => false,
-        }
-    }
-
-    /// Whether it decides by the claims of a token or a session.
-    pub(crate) fn uses_claims(&self) -> bool {
-        match self {
-            Self::Authorization(authorization) => authorization.claims().next().is_some(),
-            Self::RateLimit(limit) => limit.claims().next().is_some(),
-            _ => false,
-        }
-    }
-
-    /// Whether it is a filter that needs the body or another service.
-    pub(crate) fn is_check(&self) -> bool {
-        matches!(self, Self::ExternalAuth(_) | Self::BodyLimit(_))
-    }
-
     /// The steps for the filters of a rule or a listener, in their order.
+    #[deny(
+        clippy::wildcard_enum_match_arm,
+        clippy::match_wildcard_for_single_variants
+    )]
     pub(crate) fn of_filters(
         filters: Vec<Filter>,
         make_backend: &mut MakeBackend<'_, B>,
@@ -428,7 +398,18 @@ impl<B> Step<B> {
                 }
                 Filter::BodyLimit(bytes) => Self::BodyLimit(bytes),
                 Filter::Actions(actions) => Self::Actions(Actions::compile(actions)?),
-                other => Self::Filter(compile_filter(other)?),
+                Filter::RequestHeaders(_)
+                | Filter::ResponseHeaders(_)
+                | Filter::Redirect(_)
+                | Filter::Rewrite(_)
+                | Filter::Fail(_)
+                | Filter::Cors(_)
+                | Filter::Mirror(_)
+                | Filter::SessionPersistence(_)
+                | Filter::BodyMatch(_)
+                | Filter::DirectResponse(_)
+                | Filter::PathRewrite { .. }
+                | Filter::WhileAsleep { .. } => Self::Filter(compile_filter(filter)?),
             })
         });
         steps.collect()

@@ -9,6 +9,7 @@ mod merging;
 mod oracle;
 mod policies;
 mod precedence;
+mod properties;
 mod property;
 mod sharing;
 mod streams;

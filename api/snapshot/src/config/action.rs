@@ -96,7 +96,7 @@ impl Action {
         });
         let location = match &self.answer {
             Some(ActionAnswer::Redirect(_, location)) => Some(("redirect.location", location)),
-            _ => None,
+            Some(ActionAnswer::Direct(_)) | None => None,
         };
         let target = [&self.host, &self.path, &self.query].into_iter().flatten();
         of_headers

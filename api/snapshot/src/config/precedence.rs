@@ -80,15 +80,13 @@ impl<'a> Precedence<'a> {
         }
     }
 
-    /// The layer in which it competes for a field.
-    pub fn layer(&self, field: &str) -> Layer<'a> {
+    /// The layer in which it competes for a field. The argument is
+    /// [`PolicyField::is_enforced_by_each_level`](super::PolicyField::is_enforced_by_each_level);
+    /// it has no effect on a claim that disables the field.
+    pub fn layer(&self, is_enforced_by_each_level: bool) -> Layer<'a> {
         match self.strength {
             Strength::Additive(_) => Layer::Own(self.policy),
-            Strength::Overrides(level)
-                if matches!(field, "clientIPs" | "rateLimits" | "processors") =>
-            {
-                Layer::Enforced(level)
-            }
+            Strength::Overrides(level) if is_enforced_by_each_level => Layer::Enforced(level),
             Strength::Overrides(_) | Strength::Defaults(_) => Layer::Common,
         }
     }

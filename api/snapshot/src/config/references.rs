@@ -1,4 +1,8 @@
 //! What entries refer to, and what the rules of all kinds of routes have in common.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 use api::{BackendKey, GatewayKey};
 
@@ -34,7 +38,7 @@ impl super::GatewayEntryKey {
                 owner: api::ListenerOwner::ListenerSet(set),
                 ..
             }) => &set.namespace,
-            _ => return None,
+            Self::Gateway | Self::Listener(_) | Self::Policy(..) => return None,
         };
         (*namespace != gateway.namespace).then_some(namespace)
     }
@@ -71,7 +75,7 @@ impl GatewayEntry {
     pub fn policy_fields(&self) -> &[PolicyField] {
         match self {
             Self::Policy(policy) => &policy.fields,
-            _ => &[],
+            Self::Gateway(_) | Self::Listener(_) | Self::Rule(_) | Self::StreamRule(_) => &[],
         }
     }
 
@@ -102,20 +106,14 @@ impl GatewayEntry {
 
     /// The references of a rule, a listener or a policy to backends, or that of a Gateway to its collector; none for other entries.
     pub fn targets(&self) -> impl Iterator<Item = &BackendTarget> {
-        let (requests, connections) = match self {
-            Self::Rule(rule) => (Some(rule), &[][..]),
-            Self::StreamRule(rule) => (None, rule.backends.as_slice()),
-            _ => (None, &[][..]),
+        let (requests, connections, filters, collector) = match self {
+            Self::Gateway(gateway) => (None, &[][..], &[][..], gateway.collector()),
+            Self::Listener(listener) => (None, &[][..], listener.filters.as_slice(), None),
+            Self::Rule(rule) => (Some(rule), &[][..], &[][..], None),
+            Self::StreamRule(rule) => (None, rule.backends.as_slice(), &[][..], None),
+            Self::Policy(_) => (None, &[][..], &[][..], None),
         };
         let requests = requests.into_iter().flat_map(RuleSpec::targets);
-        let filters = match self {
-            Self::Listener(listener) => listener.filters.as_slice(),
-            _ => &[],
-        };
-        let collector = match self {
-            Self::Gateway(gateway) => gateway.collector(),
-            _ => None,
-        };
         requests
             .chain(connections.iter().map(|of| &of.target))
             .chain(collector)
@@ -136,7 +134,7 @@ impl GatewayEntry {
                 let targets = rule.backends.iter_mut().map(|backend| &mut backend.target);
                 targets.for_each(change);
             }
-            _ => {}
+            Self::Gateway(_) | Self::Listener(_) | Self::Policy(_) => {}
         }
     }
 
@@ -145,7 +143,7 @@ impl GatewayEntry {
         match self {
             Self::Rule(rule) => &rule.attachments,
             Self::StreamRule(rule) => &rule.attachments,
-            _ => &[],
+            Self::Gateway(_) | Self::Listener(_) | Self::Policy(_) => &[],
         }
     }
 
@@ -154,7 +152,7 @@ impl GatewayEntry {
         match self {
             Self::Rule(rule) => rule.attachments = attachments,
             Self::StreamRule(rule) => rule.attachments = attachments,
-            _ => {}
+            Self::Gateway(_) | Self::Listener(_) | Self::Policy(_) => {}
         }
     }
 }
@@ -192,7 +190,19 @@ impl Filter {
         match self {
             Self::Mirror(mirror) => Some(&mirror.target),
             Self::ExternalAuth(auth) => Some(&auth.target),
-            _ => None,
+            Self::RequestHeaders(_)
+            | Self::ResponseHeaders(_)
+            | Self::Redirect(_)
+            | Self::Rewrite(_)
+            | Self::Fail(_)
+            | Self::Cors(_)
+            | Self::SessionPersistence(_)
+            | Self::BodyMatch(_)
+            | Self::BodyLimit(_)
+            | Self::DirectResponse(_)
+            | Self::PathRewrite { .. }
+            | Self::WhileAsleep { .. }
+            | Self::Actions(_) => None,
         }
     }
 
@@ -201,7 +211,19 @@ impl Filter {
         match self {
             Self::Mirror(mirror) => Some(&mut mirror.target),
             Self::ExternalAuth(auth) => Some(&mut auth.target),
-            _ => None,
+            Self::RequestHeaders(_)
+            | Self::ResponseHeaders(_)
+            | Self::Redirect(_)
+            | Self::Rewrite(_)
+            | Self::Fail(_)
+            | Self::Cors(_)
+            | Self::SessionPersistence(_)
+            | Self::BodyMatch(_)
+            | Self::BodyLimit(_)
+            | Self::DirectResponse(_)
+            | Self::PathRewrite { .. }
+            | Self::WhileAsleep { .. }
+            | Self::Actions(_) => None,
         }
     }
 }

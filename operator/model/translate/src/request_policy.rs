@@ -88,7 +88,10 @@ pub(crate) fn resolve(
     });
     if let Some(problem) = not_permitted {
         // Without the field, the operator does not read the Secret.
-        fields.retain(|field| !matches!(field, PolicyField::BasicAuth(_)));
+        fields.retain(|field| {
+            let mut data = field.data().into_iter();
+            data.all(|key| key.object.namespace == *from.namespace)
+        });
         fields.push(PolicyField::Failed);
         problems.push(problem);
         lacks_reference = true;

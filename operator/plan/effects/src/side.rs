@@ -441,10 +441,7 @@ impl PolicyEffect {
                 .map(|one| interner.share(one))
                 .collect(),
             hash: hasher.finish(),
-            applies_to_connections: matches!(
-                field,
-                PolicyField::ClientAddresses(_) | PolicyField::Failed
-            ),
+            applies_to_connections: field.applies_to_connections(),
         }
     }
 }
@@ -454,18 +451,37 @@ pub fn forwards(rule: &GatewayEntry) -> bool {
     matches!(action(rule), Action::Forward(all) if all.iter().any(|(backend, _)| backend.is_some()))
 }
 
+/// The status with which a filter answers each request.
+#[deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
+fn answered_status(filter: &Filter) -> Option<u16> {
+    match filter {
+        Filter::Redirect(redirect) => Some(redirect.status),
+        Filter::DirectResponse(response) => Some(response.status),
+        Filter::Fail(status) => Some(*status),
+        Filter::RequestHeaders(_)
+        | Filter::ResponseHeaders(_)
+        | Filter::Rewrite(_)
+        | Filter::Cors(_)
+        | Filter::Mirror(_)
+        | Filter::ExternalAuth(_)
+        | Filter::SessionPersistence(_)
+        | Filter::BodyMatch(_)
+        | Filter::BodyLimit(_)
+        | Filter::PathRewrite { .. }
+        | Filter::WhileAsleep { .. }
+        | Filter::Actions(_) => None,
+    }
+}
+
 fn action(rule: &GatewayEntry) -> Action {
     let weighted =
         |target: &BackendTarget, weight: u32| (weight > 0).then(|| (target.key().cloned(), weight));
     let backends = match rule {
         GatewayEntry::Rule(rule) => {
-            let status = rule.filters.iter().find_map(|filter| match filter {
-                Filter::Redirect(redirect) => Some(redirect.status),
-                Filter::DirectResponse(response) => Some(response.status),
-                Filter::Fail(status) => Some(*status),
-                _ => None,
-            });
-            if let Some(status) = status {
+            if let Some(status) = rule.filters.iter().find_map(answered_status) {
                 return Action::Respond(status);
             }
             Vec::from_iter(

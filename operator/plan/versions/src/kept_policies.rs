@@ -20,6 +20,10 @@ use crate::specs::committed_version;
 const FIRST_POSITION: u64 = 0x8000;
 
 /// The ListenerSet that a target is, or is a part of.
+#[deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 pub(crate) fn listener_set_of(target: &PolicyTarget) -> Option<&ListenerSetKey> {
     match target {
         PolicyTarget::ListenerSet(set)
@@ -27,7 +31,13 @@ pub(crate) fn listener_set_of(target: &PolicyTarget) -> Option<&ListenerSetKey> 
             owner: ListenerOwner::ListenerSet(set),
             ..
         }) => Some(set),
-        _ => None,
+        PolicyTarget::Class(_)
+        | PolicyTarget::Tenant(_)
+        | PolicyTarget::Gateway
+        | PolicyTarget::Listener(_)
+        | PolicyTarget::Route(_)
+        | PolicyTarget::Rule(..)
+        | PolicyTarget::NamedRule(..) => None,
     }
 }
 
@@ -103,7 +113,14 @@ pub(crate) fn changes_of_gateway(
                 }
                 let target = match spec.target {
                     PolicyTarget::Class(_) | PolicyTarget::Tenant(_) => None,
-                    _ => Some(object_of(&spec.target).unwrap_or_else(|| gateway_object(gateway))),
+                    PolicyTarget::Gateway
+                    | PolicyTarget::ListenerSet(_)
+                    | PolicyTarget::Listener(_)
+                    | PolicyTarget::Route(_)
+                    | PolicyTarget::Rule(..)
+                    | PolicyTarget::NamedRule(..) => {
+                        Some(object_of(&spec.target).unwrap_or_else(|| gateway_object(gateway)))
+                    }
                 };
                 let is_known = index.request_policy(&policy).is_some()
                     || is_deleted(&policy)
@@ -224,7 +241,12 @@ fn lacks_section(
             PolicyTarget::Listener(ListenerKey { name, .. }) | PolicyTarget::NamedRule(_, name) => {
                 target.section_name.as_ref() != Some(name)
             }
-            _ => false,
+            PolicyTarget::Class(_)
+            | PolicyTarget::Tenant(_)
+            | PolicyTarget::Gateway
+            | PolicyTarget::ListenerSet(_)
+            | PolicyTarget::Route(_)
+            | PolicyTarget::Rule(..) => false,
         })
     })
 }

@@ -3,7 +3,7 @@
 mod backend;
 
 use api::ObjectKey;
-use api_snapshot::config::{AddressRange, ClientField, ClientIp, EarlyHints, PolicyField};
+use api_snapshot::config::{AddressRange, ClientField, ClientIp, EarlyHints};
 use serde::{Serialize, Serializer};
 use shard_proxy_table::step::Step;
 use shard_proxy_table::{Listener, Policies, Rule};
@@ -90,9 +90,7 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
                     value = format!("idle {} ms", idle_ms?);
                 }
             }
-            ("clientIPs" | "basicAuth" | "apiKey" | "jwt" | "oidc" | "extAuth", _)
-                if field.needs_only_one =>
-            {
+            _ if field.needs_only_one && field.is_subject_to_satisfy() => {
                 value += " (satisfy: Any)";
             }
             ("retry", Some(rule)) if rule.retry().is_some() && !field.overrides() => return None,
@@ -114,7 +112,12 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
 /// The fields of SecurityPolicies for connections that do not carry HTTP: those that [`Policies::admits_connection`] reads.
 pub fn of_connections<B>(policies: &Policies<B>) -> Vec<Field> {
     let mut fields = of_requests(policies, None);
-    fields.retain(|field| ["clientIPs", PolicyField::Failed.name()].contains(&field.name));
+    let applying = policies
+        .fields
+        .iter()
+        .filter(|field| field.applies_to_connections);
+    let names: Vec<_> = applying.map(|field| field.name).collect();
+    fields.retain(|field| names.contains(&field.name));
     fields
 }
 

@@ -3,7 +3,7 @@
 use api_snapshot::config::{AuthorizationRule, CredentialPlace};
 
 use super::{Field, Policies};
-use crate::step::{LimitStage, Step};
+use crate::step::{Credential, LimitStage, Step};
 
 /// What is wrong with a field.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,10 +26,9 @@ pub enum Conflict {
 impl<B> Policies<B> {
     /// Each conflict with its field.
     pub fn conflicts(&self) -> Vec<(&Field<B>, Conflict)> {
-        let steps = || self.fields.iter().flat_map(|field| field.steps());
-        let has_claims = steps().any(|step| matches!(step, Step::Token(_) | Step::Login(_)));
-        let has_user =
-            has_claims || steps().any(|step| matches!(step, Step::Password(_) | Step::ApiKey(_)));
+        let credentials = || self.fields.iter().flat_map(|field| field.credentials());
+        let has_claims = credentials().any(Credential::provides_claims);
+        let has_user = credentials().next().is_some();
         let can_match = |rule: &AuthorizationRule| {
             (has_user || rule.users.is_empty())
                 && (has_claims || rule.claims.is_empty() && rule.wildcard_claims.is_none())
@@ -63,7 +62,28 @@ impl<B> Policies<B> {
                     let needs_password = self.steps.iter().any(|step| matches!(step, Step::Password(_)));
                     (is_required && needs_password && token.spec.from.iter().all(is_authorization)).then_some(Conflict::TokenBesidePassword)
                 }
-                _ => None,
+                Step::Filter(_)
+                | Step::Actions(_)
+                | Step::BodyLimit(_)
+                | Step::ExternalAuth(_)
+                | Step::Processor(_)
+                | Step::Session
+                | Step::Fail
+                | Step::ErrorPages(_)
+                | Step::Compression(_)
+                | Step::ResponseHeaders(_)
+                | Step::DefaultHeaders(_)
+                | Step::RemoveHeaders(_)
+                | Step::KeepHeaders(_)
+                | Step::Cors(_)
+                | Step::Addresses(_)
+                | Step::DeniedAddresses(_)
+                | Step::Csrf(_)
+                | Step::Concurrency(_)
+                | Step::ApiKey(_)
+                | Step::Password(_)
+                | Step::Login(_)
+                | Step::Alternative(_) => None,
             });
             conflicts.extend(found.map(|conflict| (&**field, conflict)));
         }

@@ -11,8 +11,8 @@ use http::HeaderName;
 use crate::filter::{compile_headers, header_name};
 use crate::invalid::InvalidValue;
 use crate::step::{
-    AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Csrf, Login,
-    MakeBackend, Page, Password, Processor, RateLimit, Step, Token,
+    AddressRules, ApiKey, Authorization, Authorizer, Compression, Concurrency, Cors, Credential,
+    Csrf, Login, MakeBackend, Page, Password, Processor, RateLimit, Step, Token,
 };
 
 /// A field of a policy for one target.
@@ -30,6 +30,10 @@ pub struct Field<B> {
     pub(super) level: TargetLevel,
     /// Whether the policy has `satisfy: Any`.
     pub needs_only_one: bool,
+    /// See [`PolicyField::is_enforced_by_each_level`].
+    pub(super) is_enforced_by_each_level: bool,
+    /// See [`PolicyField::applies_to_connections`].
+    pub applies_to_connections: bool,
     pub(super) effect: Effect<B>,
 }
 
@@ -139,44 +143,58 @@ impl<B> Field<B> {
 
     /// Whether a step of the merged policies comes from it.
     pub fn is_source_of(&self, step: &Step<B>) -> bool {
-        self.steps().iter().any(|own| match (own, step) {
-            (Step::Addresses(own), Step::Addresses(other) | Step::DeniedAddresses(other)) => {
-                Arc::ptr_eq(own, other)
-            }
-            (Step::Csrf(own), Step::Csrf(other)) => Arc::ptr_eq(own, other),
-            (Step::RateLimit(own), Step::RateLimit(other)) => Arc::ptr_eq(own, other),
-            (Step::Concurrency(own), Step::Concurrency(other)) => Arc::ptr_eq(own, other),
-            (Step::ApiKey(own), Step::ApiKey(other)) => Arc::ptr_eq(own, other),
-            (Step::Password(own), Step::Password(other)) => Arc::ptr_eq(own, other),
-            (Step::Token(own), Step::Token(other)) => Arc::ptr_eq(own, other),
-            (Step::Login(own), Step::Login(other)) => Arc::ptr_eq(own, other),
-            (Step::Authorization(own), Step::Authorization(other)) => Arc::ptr_eq(own, other),
-            (Step::ExternalAuth(own), Step::ExternalAuth(other)) => Arc::ptr_eq(own, other),
-            (Step::Processor(own), Step::Processor(other)) => Arc::ptr_eq(own, other),
-            (Step::BodyLimit(own), Step::BodyLimit(other)) => own == other,
-            // The other fields come from only one policy.
-            _ => std::mem::discriminant(own) == std::mem::discriminant(step),
+        self.steps().iter().any(|own| match own {
+Step::Addresses(own) => matches!(step, Step::Addresses(other) | Step::DeniedAddresses(other) if Arc::ptr_eq(own, other)),
+Step::Csrf(own) => matches!(step, Step::Csrf(other) if Arc::ptr_eq(own, other)),
+Step::RateLimit(own) => matches!(step, Step::RateLimit(other) if Arc::ptr_eq(own, other)),
+Step::Concurrency(own) => matches!(step, Step::Concurrency(other) if Arc::ptr_eq(own, other)),
+Step::ApiKey(own) => matches!(step, Step::ApiKey(other) if Arc::ptr_eq(own, other)),
+Step::Password(own) => matches!(step, Step::Password(other) if Arc::ptr_eq(own, other)),
+Step::Token(own) => matches!(step, Step::Token(other) if Arc::ptr_eq(own, other)),
+Step::Login(own) => matches!(step, Step::Login(other) if Arc::ptr_eq(own, other)),
+Step::Authorization(own) => matches!(step, Step::Authorization(other) if Arc::ptr_eq(own, other)),
+Step::ExternalAuth(own) => matches!(step, Step::ExternalAuth(other) if Arc::ptr_eq(own, other)),
+Step::Processor(own) => matches!(step, Step::Processor(other) if Arc::ptr_eq(own, other)),
+Step::BodyLimit(own) => matches!(step, Step::BodyLimit(other) if own == other),
+// These come from only one policy, or decide about no request.
+Step::Fail | Step::Cors(_) | Step::ErrorPages(_) | Step::Compression(_) | Step::ResponseHeaders(_) | Step::DefaultHeaders(_) | Step::RemoveHeaders(_) => std::mem::discriminant(own) == std::mem::discriminant(step),
+// No field compiles to these.
+Step::Filter(_) | Step::Actions(_) | Step::Session | Step::KeepHeaders(_) | Step::DeniedAddresses(_) | Step::Alternative(_) => false,
         })
+    }
+
+    /// Whether it is `cors`, which competes with the filter CORS of a rule.
+    pub fn is_cors(&self) -> bool {
+        matches!(self.steps(), [Step::Cors(_)])
+    }
+
+    /// Whether `satisfy` of its policy concerns it.
+    pub fn is_subject_to_satisfy(&self) -> bool {
+        self.can_admit() || self.is_address_list()
+    }
+
+    /// Whether it is `clientIPs`.
+    pub(super) fn is_address_list(&self) -> bool {
+        matches!(self.steps(), [Step::Addresses(_)])
+    }
+
+    /// Whether passing it lifts the other such fields of a policy with `satisfy: Any`.
+    pub(super) fn can_admit(&self) -> bool {
+        matches!(self.steps(), [step] if step.properties().can_admit)
+    }
+
+    /// What its authentications check.
+    pub(super) fn credentials(&self) -> impl Iterator<Item = Credential> {
+        self.steps()
+            .iter()
+            .filter_map(|step| step.properties().stage.credential())
     }
 
     /// The headers in which it tells backends who the client is.
     pub(super) fn identity_headers(&self) -> Vec<HeaderName> {
-        let of_claims = |(_, name): &(String, HeaderName)| name.clone();
-        match self.steps() {
-            [Step::ApiKey(key)] => Vec::from_iter(key.user_header.clone()),
-            [Step::Password(password)] => Vec::from_iter(password.user_header.clone()),
-            [Step::Token(token)] => token
-                .providers
-                .iter()
-                .flat_map(|(_, headers)| &headers.0)
-                .map(of_claims)
-                .collect(),
-            [Step::Login(login)] => login.headers.0.iter().map(of_claims).collect(),
-            [Step::ExternalAuth(authorizer)] => authorizer
-                .identity_headers()
-                .filter_map(|name| name.parse().ok())
-                .collect(),
-            _ => Vec::new(),
-        }
+        self.steps()
+            .iter()
+            .flat_map(Step::identity_headers)
+            .collect()
     }
 }

@@ -1,5 +1,6 @@
-//! From the policies above a rule to its steps. This file has the order of the steps.
+//! From the policies above a rule to its steps. The order of the steps follows from their [`Stage`].
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use api_snapshot::config::{
 
 use super::PolicyEntry;
 use super::field::{Effect, Field};
-use crate::step::{Actions, Alternative, Cors, LimitStage, Processor, Step, denial_id};
+use crate::step::{Actions, Alternative, Cors, Credential, Processor, Stage, Step, denial_id};
 
 /// The fields in effect for a rule or a listener.
 #[derive(Debug)]
@@ -28,6 +29,10 @@ pub struct Policies<B> {
     pub claim_namespaces: Box<[String]>,
     /// Identifies the claims that can refuse a request. The session of a script must cover these, or else the namespaces.
     pub denials: Box<[u64]>,
+    /// Whether a step decides by the path.
+    pub(crate) depends_on_path: bool,
+    /// The number of [`Policies::before_authentication`].
+    early_step_count: usize,
 }
 
 /// The filters of a rule that run among the steps of its policies.
@@ -41,51 +46,6 @@ pub(crate) struct EarlyFilters<'a> {
 impl EarlyFilters<'_> {
     pub(super) fn is_empty(self) -> bool {
         self.cors.is_none() && self.actions.is_none()
-    }
-}
-
-/// The position of the last step that only prepares a response, or answers a preflight request.
-const CORS: u8 = 2;
-/// The position of the last step before the authentications.
-const BY_CLIENT: u8 = 5;
-const FIRST_AUTHENTICATION: u8 = 6;
-const AUTHORIZATION: u8 = 10;
-/// The position of the last step that uses the identity.
-const BY_IDENTITY: u8 = 11;
-const FOR_ALL: u8 = 12;
-const AUTHORIZERS: u8 = 14;
-
-/// The position of a step among those of the policies.
-fn position<B>(step: &Step<B>) -> u8 {
-    match step {
-        // These only prepare, and must also apply to refusals.
-        Step::ErrorPages(_)
-        | Step::Compression(_)
-        | Step::ResponseHeaders(_)
-        | Step::DefaultHeaders(_)
-        | Step::RemoveHeaders(_) => 0,
-        Step::KeepHeaders(_) => BY_IDENTITY,
-        Step::Fail => 1,
-        // A preflight request has no credentials, and a script can read a refusal only with these headers.
-        Step::Cors(_) | Step::Actions(_) => CORS,
-        Step::Addresses(_) | Step::DeniedAddresses(_) => 3,
-        Step::Csrf(_) => 4,
-        Step::Concurrency(_) => BY_CLIENT,
-        Step::RateLimit(limit) => match limit.stage() {
-            // Before the passwords, whose checks are expensive.
-            LimitStage::ByClient => BY_CLIENT,
-            LimitStage::ByIdentity => BY_IDENTITY,
-            LimitStage::ForAll => FOR_ALL,
-        },
-        // Of alternatives, the last one refuses. So a browser gets the dialogue or the redirect.
-        Step::ApiKey(_) => FIRST_AUTHENTICATION,
-        Step::Token(_) => 7,
-        Step::Password(_) => 8,
-        Step::Login(_) => 9,
-        Step::Authorization(_) => AUTHORIZATION,
-        Step::BodyLimit(_) => 13,
-        Step::Processor(_) | Step::ExternalAuth(_) | Step::Filter(_) | Step::Session => AUTHORIZERS,
-        Step::Alternative(alternative) => position(&alternative.step),
     }
 }
 
@@ -106,9 +66,8 @@ impl<B: Clone> Policies<B> {
                     entry.target.level(),
                     strategy,
                 );
-                let best = winners
-                    .entry((name, claim.layer(name)))
-                    .or_insert((claim, field));
+                let layer = claim.layer(field.is_some_and(|field| field.is_enforced_by_each_level));
+                let best = winners.entry((name, layer)).or_insert((claim, field));
                 if claim < best.0 {
                     *best = (claim, field);
                 }
@@ -118,7 +77,7 @@ impl<B: Clone> Policies<B> {
             // A policy is Additive on its former targets, which can be above or below its own ones.
             let is_also_added = field.strategy != Strategy::Additive
                 && winners.contains_key(&(field.name, Layer::Own(&field.policy)));
-            is_also_added || field.name == "cors" && own_cors.is_some() && !field.overrides()
+            is_also_added || field.is_cors() && own_cors.is_some() && !field.overrides()
         };
         let fields = winners.values().filter_map(|(_, field)| *field);
         let fields: Box<[_]> = fields
@@ -135,20 +94,27 @@ impl<B: Clone> Policies<B> {
         steps.extend(
             has_identity_headers.then(|| Placed::alone(Step::RemoveHeaders(removed.into()))),
         );
-        if fields.iter().all(|field| field.name != "cors") {
+        if !fields.iter().any(|field| field.is_cors()) {
             steps.extend(own_cors.map(|cors| Placed::alone(Step::Cors(Arc::clone(cors)))));
         }
         sort(&mut steps, &fields);
         if let Some(actions) = filters.actions {
             // The owner of a route must not answer the clients that a policy of another owner refuses.
             let precedes = |placed: &Placed<'_, B>| {
-                position(&placed.step) <= CORS
+                placed.stage <= Stage::Preflight
                     || placed.authority != Authority::Replaceable
                     || placed.level < TargetLevel::Route
             };
             let at = steps.iter().rposition(precedes).map_or(0, |last| last + 1);
             steps.insert(at, Placed::alone(Step::Actions(Arc::clone(actions))));
         }
+        let early_step_count = steps
+            .iter()
+            .take_while(|placed| placed.stage.precedes_authentication())
+            .count();
+        let depends_on_path = steps
+            .iter()
+            .any(|placed| placed.step.properties().depends_on_path);
         let steps = steps
             .iter()
             .enumerate()
@@ -160,13 +126,14 @@ impl<B: Clone> Policies<B> {
                     is_last: steps[at + 1..].iter().all(|other| other.group != *group),
                 })),
             });
-        let with_claims = fields
-            .iter()
-            .filter(|field| field.steps().iter().any(Step::uses_claims));
+        let with_claims = fields.iter().filter(|field| {
+            field
+                .steps()
+                .iter()
+                .any(|step| step.properties().claims.is_some())
+        });
         let lists = fields.iter().filter(|field| {
-            field.name == "clientIPs"
-                && field.strategy != Strategy::Defaults
-                && !field.needs_only_one
+            field.is_address_list() && field.strategy != Strategy::Defaults && !field.needs_only_one
         });
         let steps = steps.collect();
         let has_identity_headers = has_identity_headers
@@ -186,6 +153,8 @@ impl<B: Clone> Policies<B> {
             steps,
             fields,
             has_identity_headers,
+            depends_on_path,
+            early_step_count,
         }
     }
 }
@@ -193,6 +162,7 @@ impl<B: Clone> Policies<B> {
 /// A step before the steps are sorted.
 struct Placed<'f, B> {
     step: Step<B>,
+    stage: Stage,
     /// The bit of its group of alternatives, or 0.
     group: u8,
     authority: Authority<'f>,
@@ -211,6 +181,7 @@ impl<B> Placed<'_, B> {
     /// A step without alternatives, whose position does not depend on its policy.
     fn alone(step: Step<B>) -> Self {
         Self {
+            stage: step.properties().stage,
             step,
             group: 0,
             authority: Authority::Replaceable,
@@ -229,19 +200,39 @@ impl<'f> Authority<'f> {
     }
 }
 
+/// The key by which steps are sorted.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Position<'f> {
+    BeforeAuthentication(Stage),
+    /// The number of a round of authentications, and the stage within it.
+    Round(usize, Stage),
+    /// The most specific limit comes first, so that the requests that it refuses do not use up the
+    /// limit of other routes.
+    LimitForAll(Reverse<TargetLevel>),
+    BodyLimit,
+    /// An authorizer sets headers that the next one reads. A processor must not answer the clients
+    /// that a more trusted authorizer refuses.
+    Authorizer {
+        authority: Authority<'f>,
+        follows_processors: bool,
+    },
+}
+
 /// Sorts the steps by their positions.
 ///
 /// Each authentication replaces the identity. The owner of a route could add users of their own, and pass an enforced `authorization`,
 /// rate limit or authorizer under any name. So each authority that authenticates then gets a round of its own: its authentications, and
 /// the steps that use their result.
 fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
-    let authenticating = steps.iter().filter(|placed| authenticates(&placed.step));
+    let authenticating = steps
+        .iter()
+        .filter(|placed| placed.stage.credential().is_some());
     let mut rounds = Vec::from_iter(BTreeSet::from_iter(
         authenticating.map(|placed| placed.authority),
     ));
-    let replaceable = steps
-        .iter()
-        .filter(|placed| authenticates(&placed.step) && placed.authority == Authority::Replaceable);
+    let replaceable = steps.iter().filter(|placed| {
+        placed.stage.credential().is_some() && placed.authority == Authority::Replaceable
+    });
     let replaceable_level = replaceable.map(|placed| placed.level).max();
     // A policy without an authentication uses the nearest one above it, or else the most general one. An Additive policy below it
     // must not take that place, because it would lift a restriction.
@@ -260,7 +251,7 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
         })
     };
     let is_endangered = |placed: &Placed<'_, B>| {
-        uses_identity(&placed.step)
+        placed.step.properties().uses_identity
             && round_in(&rounds, placed.authority, placed.level) + 1 < rounds.len()
     };
     if !steps.iter().any(is_endangered)
@@ -281,40 +272,24 @@ fn sort<'f, B>(steps: &mut Vec<Placed<'f, B>>, fields: &'f [Arc<Field<B>>]) {
             ..Placed::alone(step)
         });
     }
-    steps.sort_by_key(|placed| match position(&placed.step) {
-        own @ FIRST_AUTHENTICATION..=BY_IDENTITY => (
-            FIRST_AUTHENTICATION,
-            round_in(&rounds, placed.authority, placed.level),
-            own,
-            None,
-        ),
-        // An authorizer sets headers that the next one reads. A processor must not answer the clients that a more trusted authorizer refuses.
-        AUTHORIZERS => {
-            let follows_processors = !matches!(placed.step, Step::Processor(_));
-            (
-                AUTHORIZERS,
-                0,
-                0,
-                Some((placed.authority, follows_processors)),
-            )
+    steps.sort_by_key(|placed| match placed.stage {
+        Stage::Preparation
+        | Stage::Failure
+        | Stage::Preflight
+        | Stage::Addresses
+        | Stage::Origin
+        | Stage::LimitsByClient => Position::BeforeAuthentication(placed.stage),
+        Stage::Authentication(_) | Stage::Authorization | Stage::LimitsByIdentity => {
+            let round = round_in(&rounds, placed.authority, placed.level);
+            Position::Round(round, placed.stage)
         }
-        // The most specific limit comes first, so that the requests that it refuses do not use up the limit of other routes.
-        FOR_ALL => (FOR_ALL, 0, u8::MAX - placed.level as u8, None),
-        own => (own, 0, 0, None),
+        Stage::LimitsForAll => Position::LimitForAll(Reverse(placed.level)),
+        Stage::BodyLimit => Position::BodyLimit,
+        Stage::Authorizers => Position::Authorizer {
+            authority: placed.authority,
+            follows_processors: !matches!(placed.step, Step::Processor(_)),
+        },
     });
-}
-
-fn uses_identity<B>(step: &Step<B>) -> bool {
-    match step {
-        Step::Authorization(authorization) => authorization.needs_identity(),
-        Step::RateLimit(limit) => limit.stage() == LimitStage::ByIdentity,
-        Step::ExternalAuth(_) | Step::Processor(_) => true,
-        _ => false,
-    }
-}
-
-fn authenticates<B>(step: &Step<B>) -> bool {
-    (FIRST_AUTHENTICATION..AUTHORIZATION).contains(&position(step))
 }
 
 /// The steps of the fields.
@@ -322,11 +297,6 @@ fn authenticates<B>(step: &Step<B>) -> bool {
 /// `satisfy: Any` groups only the fields of its own policy, so that it lifts nothing inherited. `jwt` and `oidc` are a group by
 /// default: programs have tokens, and browsers have sessions.
 fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<'_, B>> {
-    let can_admit = |field: &Field<B>| match field.steps() {
-        [Step::Addresses(rules)] => rules.has_allow_list(),
-        [step] => authenticates(step) || matches!(step, Step::ExternalAuth(_)),
-        _ => false,
-    };
     let mut groups = Vec::new();
     let mut steps = Vec::new();
     for field in fields {
@@ -335,11 +305,15 @@ fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<'_, B>> {
                 .iter()
                 .filter(|other| other.policy == field.policy && other.name != field.name)
         };
-        let is_token_or_login = |field: &Field<B>| matches!(field.name, "jwt" | "oidc");
-        let is_paired = is_token_or_login(field) && others().any(|other| is_token_or_login(other));
-        let has_other = || others().any(|other| can_admit(other));
+        let is_pairable = |field: &Field<B>| {
+            field
+                .credentials()
+                .any(Credential::is_alternative_by_default)
+        };
+        let is_paired = is_pairable(field) && others().any(|other| is_pairable(other));
+        let has_other = || others().any(|other| other.can_admit());
         let mut group = 0;
-        if is_paired || field.needs_only_one && can_admit(field) && has_other() {
+        if is_paired || field.needs_only_one && field.can_admit() && has_other() {
             let known = groups.iter().position(|policy| *policy == &field.policy);
             // Beyond the bits, a client must pass all steps of the policy.
             group = [1, 2, 4, 8, 16, 32, 64, 128]
@@ -353,6 +327,7 @@ fn with_groups<B: Clone>(fields: &[Arc<Field<B>>]) -> Vec<Placed<'_, B>> {
         }
         steps.extend(field.steps().iter().map(|step| Placed {
             step: step.clone(),
+            stage: step.properties().stage,
             group,
             authority: Authority::of(field),
             level: field.level,
@@ -366,7 +341,7 @@ impl<B> Policies<B> {
     pub fn timeouts<'a>(&'a self, own: &'a Timeouts) -> (&'a Timeouts, Option<u64>) {
         let found = self.fields.iter().find_map(|field| match &field.effect {
             Effect::Timeouts(timeouts) => Some((timeouts, field.overrides())),
-            _ => None,
+            Effect::Steps(_) | Effect::Retry(_) => None,
         });
         let Some((timeouts, overrides)) = found else {
             return (own, None);
@@ -383,33 +358,34 @@ impl<B> Policies<B> {
     pub fn retry<'a>(&'a self, own: Option<&'a Retry>) -> Option<&'a Retry> {
         let found = self.fields.iter().find_map(|field| match &field.effect {
             Effect::Retry(retry) if field.overrides() || own.is_none() => Some(retry),
-            _ => None,
+            Effect::Steps(_) | Effect::Timeouts(_) | Effect::Retry(_) => None,
         });
         found.or(own)
     }
 
-    /// Whether a client may open a connection that does not carry HTTP. Of all fields, only `clientIPs` can apply to it.
+    /// Whether a client may open a connection that does not carry HTTP.
     pub fn admits_connection(&self, client: IpAddr) -> bool {
-        self.fields.iter().all(|field| match field.steps() {
-            [Step::Addresses(rules)] => rules.admits(client),
-            steps => !matches!(steps, [Step::Fail]),
+        // Only a list of addresses can admit a connection. Any other field that applies refuses it.
+        self.fields.iter().all(|field| {
+            !field.applies_to_connections
+                || matches!(field.steps(), [Step::Addresses(rules)] if rules.admits(client))
         })
     }
 
     /// The steps that need no identity. They also protect the callback of a login.
     pub fn before_authentication(&self) -> &[Step<B>] {
-        let early = self
-            .steps
-            .iter()
-            .take_while(|step| position(step) <= BY_CLIENT);
-        &self.steps[..early.count()]
+        &self.steps[..self.early_step_count]
     }
 
     /// The group of a field, if a request must pass only one field of that group.
     pub fn alternatives_of(&self, field: &Field<B>) -> Option<u8> {
-        self.steps.iter().find_map(|step| match step {
-            Step::Alternative(one) if field.is_source_of(&one.step) => Some(one.group),
-            _ => None,
+        self.steps.iter().find_map(|step| {
+            let Step::Alternative(alternative) = step else {
+                return None;
+            };
+            field
+                .is_source_of(&alternative.step)
+                .then_some(alternative.group)
         })
     }
 
@@ -439,9 +415,11 @@ impl<B> Policies<B> {
     pub(super) fn has_same_fields(&self, other: &Self) -> bool {
         fn removed<B>(policies: &Policies<B>) -> Option<&[http::HeaderName]> {
             // That of the identities follows those of the fields.
-            policies.steps.iter().rev().find_map(|step| match step {
-                Step::RemoveHeaders(names) => Some(&**names),
-                _ => None,
+            policies.steps.iter().rev().find_map(|step| {
+                let Step::RemoveHeaders(names) = step else {
+                    return None;
+                };
+                Some(&**names)
             })
         }
         self.fields

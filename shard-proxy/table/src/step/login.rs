@@ -165,7 +165,9 @@ impl<B> Logins<B> {
                 Step::Login(login) => {
                     by_tag.insert(login.tag.clone(), Arc::clone(login));
                 }
-                _ if step.uses_claims() => with_claims.entry(namespace).or_default().push(step),
+                _ if step.properties().claims.is_some() => {
+                    with_claims.entry(namespace).or_default().push(step);
+                }
                 _ => continue,
             }
             if target.route().is_none() {

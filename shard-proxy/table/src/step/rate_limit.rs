@@ -1,4 +1,8 @@
 //! One of `rateLimits`: which bucket a request uses. The caller has the buckets.
+#![deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 
 use std::hash::Hasher;
 use std::net::IpAddr;
@@ -44,11 +48,12 @@ enum Part {
 }
 
 /// When a limit runs. A limit for all clients comes last, so that refused requests cannot use it up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The most specific key of a limit decides, which is the greatest variant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum LimitStage {
+    ForAll,
     ByClient,
     ByIdentity,
-    ForAll,
 }
 
 impl RateLimit {
@@ -85,21 +90,19 @@ impl RateLimit {
     }
 
     pub(crate) fn stage(&self) -> LimitStage {
-        let has = |is: fn(&Part) -> bool| self.by.iter().any(is);
-        if has(|part| matches!(part, Part::Claim(_) | Part::User)) {
-            LimitStage::ByIdentity
-        } else if has(|part| matches!(part, Part::ClientIp | Part::Header(_))) {
-            LimitStage::ByClient
-        } else {
-            LimitStage::ForAll
-        }
+        let stages = self.by.iter().map(|part| match part {
+            Part::Claim(_) | Part::User => LimitStage::ByIdentity,
+            Part::ClientIp | Part::Header(_) => LimitStage::ByClient,
+            Part::Route => LimitStage::ForAll,
+        });
+        stages.max().unwrap_or(LimitStage::ForAll)
     }
 
     /// The headers in its key.
     pub(crate) fn headers(&self) -> impl Iterator<Item = &HeaderName> {
         self.by.iter().filter_map(|part| match part {
             Part::Header(name) => Some(name),
-            _ => None,
+            Part::ClientIp | Part::Claim(_) | Part::User | Part::Route => None,
         })
     }
 
@@ -107,7 +110,7 @@ impl RateLimit {
     pub(crate) fn claims(&self) -> impl Iterator<Item = &String> {
         self.by.iter().filter_map(|part| match part {
             Part::Claim(name) => Some(name),
-            _ => None,
+            Part::ClientIp | Part::Header(_) | Part::User | Part::Route => None,
         })
     }
 

@@ -12,6 +12,7 @@ use serde_json::{Map, Value};
 
 use super::authorization::matches_wildcard;
 use super::identity::{WITHHELD, claim_values, find, is_withheld};
+use super::properties::ClaimUse;
 use super::{Step, short_id};
 
 /// The claims of optional namespaces are kept only up to this size of the JSON, bytes. The cookie then stays below 1 KiB.
@@ -39,10 +40,10 @@ pub(super) struct UsedClaims {
 impl UsedClaims {
     pub(super) fn of<B>(steps: &[&Step<B>]) -> Self {
         let mut used = Self::default();
-        for step in steps {
-            match step {
-                Step::RateLimit(limit) => used.whole.extend(limit.claims().cloned()),
-                Step::Authorization(authorization) => {
+        for claims in steps.iter().filter_map(|step| step.properties().claims) {
+            match claims {
+                ClaimUse::Limit(limit) => used.whole.extend(limit.claims().cloned()),
+                ClaimUse::Rules(authorization) => {
                     for (_, condition) in authorization.claims() {
                         let claims = if condition.has_wildcards {
                             &mut used.wildcards
@@ -55,7 +56,6 @@ impl UsedClaims {
                             .extend(condition.values.iter().cloned());
                     }
                 }
-                _ => {}
             }
         }
         // The cookies of earlier releases have the first form.
@@ -91,18 +91,15 @@ impl UsedClaims {
 
 /// Identifies the claims without which a step would admit too much. `None` if it has none.
 pub(crate) fn denial_id<B>(step: &Step<B>) -> Option<u64> {
-    match step {
-        Step::RateLimit(limit) if step.uses_claims() => {
-            Some(short_id(&Vec::from_iter(limit.claims())))
-        }
-        Step::Authorization(authorization) => {
+    match step.properties().claims? {
+        ClaimUse::Limit(limit) => Some(short_id(&Vec::from_iter(limit.claims()))),
+        ClaimUse::Rules(authorization) => {
             let denied = authorization.claims().filter(|(allows, _)| !allows);
             let denied = Vec::from_iter(
                 denied.map(|(_, claim)| (claim.name, claim.values, claim.has_wildcards)),
             );
             (!denied.is_empty()).then(|| short_id(&denied))
         }
-        _ => None,
     }
 }
 

@@ -156,6 +156,10 @@ fn route_filter(
 }
 
 /// Checks what the schema of a RouteFilter cannot express.
+#[deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
     match filter {
         Filter::WhileAsleep { .. }
@@ -203,13 +207,27 @@ fn check(context: FilterContext<'_>, filter: &Filter) -> Result<(), Problem> {
             body.conditions
                 .iter()
                 .enumerate()
-                .try_for_each(|(index, (_, value))| match value {
-                    ValuePattern::Regex(text) => context
+                .try_for_each(|(index, (_, value))| {
+                    let ValuePattern::Regex(text) = value else {
+                        return Ok(());
+                    };
+                    context
                         .expressions
-                        .check(text, &format_args!("spec.bodyMatch.conditions[{index}]")),
-                    _ => Ok(()),
+                        .check(text, &format_args!("spec.bodyMatch.conditions[{index}]"))
                 })
         }
-        _ => Ok(()),
+        Filter::RequestHeaders(_)
+        | Filter::ResponseHeaders(_)
+        | Filter::Redirect(_)
+        | Filter::Rewrite(_)
+        | Filter::Fail(_)
+        | Filter::Cors(_)
+        | Filter::Mirror(_)
+        | Filter::ExternalAuth(_)
+        | Filter::SessionPersistence(_)
+        | Filter::BodyLimit(_)
+        | Filter::DirectResponse(_)
+        | Filter::PathRewrite { .. }
+        | Filter::WhileAsleep { .. } => Ok(()),
     }
 }

@@ -179,7 +179,20 @@ fn expressions(rule: &RuleSpec) -> impl Iterator<Item = &str> {
         .flat_map(|call| call.service.iter().chain(&call.method));
     let bodies = rule.filters.iter().filter_map(|filter| match filter {
         Filter::BodyMatch(body) => Some(body.conditions.iter().map(|(_, value)| value)),
-        _ => None,
+        Filter::RequestHeaders(_)
+        | Filter::ResponseHeaders(_)
+        | Filter::Redirect(_)
+        | Filter::Rewrite(_)
+        | Filter::Fail(_)
+        | Filter::Cors(_)
+        | Filter::Mirror(_)
+        | Filter::ExternalAuth(_)
+        | Filter::SessionPersistence(_)
+        | Filter::BodyLimit(_)
+        | Filter::DirectResponse(_)
+        | Filter::PathRewrite { .. }
+        | Filter::WhileAsleep { .. }
+        | Filter::Actions(_) => None,
     });
     let values = values
         .map(|of| &of.value)

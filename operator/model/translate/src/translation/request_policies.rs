@@ -368,6 +368,10 @@ fn refusal(
     entries.collect()
 }
 
+#[deny(
+    clippy::wildcard_enum_match_arm,
+    clippy::match_wildcard_for_single_variants
+)]
 fn first_level_targets(view: &Index, target: PolicyTarget) -> Vec<PolicyTarget> {
     match target {
         PolicyTarget::Class(_) | PolicyTarget::Tenant(_) => vec![PolicyTarget::Gateway],
@@ -384,6 +388,9 @@ fn first_level_targets(view: &Index, target: PolicyTarget) -> Vec<PolicyTarget> 
             });
             keys.map(PolicyTarget::Listener).collect()
         }
-        target => vec![target],
+        PolicyTarget::Gateway
+        | PolicyTarget::Listener(_)
+        | PolicyTarget::Route(_)
+        | PolicyTarget::Rule(..) => vec![target],
     }
 }

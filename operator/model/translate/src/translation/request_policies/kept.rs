@@ -45,7 +45,12 @@ impl Translation {
                 let section = match &old.target {
                     PolicyTarget::Listener(listener) => Some(&listener.name),
                     PolicyTarget::NamedRule(_, name) => Some(name),
-                    _ => None,
+                    PolicyTarget::Class(_)
+                    | PolicyTarget::Tenant(_)
+                    | PolicyTarget::Gateway
+                    | PolicyTarget::ListenerSet(_)
+                    | PolicyTarget::Route(_)
+                    | PolicyTarget::Rule(..) => None,
                 };
                 let own = policy.targets[..policy.own_target_count]
                     .iter()

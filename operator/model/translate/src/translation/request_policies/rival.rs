@@ -1,7 +1,7 @@
 //! The policies that apply to the same requests.
 
 use api::ObjectKey;
-use api_snapshot::config::{Precedence, TargetLevel};
+use api_snapshot::config::{Layer, PolicyField, Precedence, TargetLevel};
 
 use crate::policy_attachment::Candidate;
 use crate::request_policy::Content;
@@ -15,11 +15,19 @@ pub(super) fn in_layer_of<'a>(
     rivals: &[Rival<'a>],
     field: &str,
 ) -> Vec<Rival<'a>> {
-    let layer = own.precedence(field).map(|claim| claim.layer(field));
+    let layer = layer_of(own, field);
     let competing = rivals
         .iter()
-        .filter(|rival| rival.precedence(field).map(|claim| claim.layer(field)) == layer);
+        .filter(|rival| layer_of(rival, field) == layer);
     competing.copied().collect()
+}
+
+/// The layer in which a rival competes for a field; `None` if it neither sets nor disables it.
+fn layer_of<'a>(rival: &'a Rival<'_>, name: &str) -> Option<Layer<'a>> {
+    let (_, _, content) = rival;
+    let field = content.fields.iter().find(|field| field.name() == name);
+    let claim = rival.precedence(name)?;
+    Some(claim.layer(field.is_some_and(PolicyField::is_enforced_by_each_level)))
 }
 
 impl Candidate for Rival<'_> {

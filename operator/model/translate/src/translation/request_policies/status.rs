@@ -262,7 +262,12 @@ impl Translation {
         let entries = entries.filter(|(_, entry)| match &entry.target {
             PolicyTarget::Listener(other) => other == listener,
             PolicyTarget::NamedRule(_, name) => rule == Some(name),
-            _ => true,
+            PolicyTarget::Class(_)
+            | PolicyTarget::Tenant(_)
+            | PolicyTarget::Gateway
+            | PolicyTarget::ListenerSet(_)
+            | PolicyTarget::Route(_)
+            | PolicyTarget::Rule(..) => true,
         });
         entries
             .map(|((policy, _), entry)| (policy, entry.target.level(), &*entry.content))
