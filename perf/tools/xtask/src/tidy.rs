@@ -4,6 +4,7 @@
 
 mod cycles;
 mod dockerfiles;
+mod guides;
 mod packages;
 mod pages;
 mod plot;
