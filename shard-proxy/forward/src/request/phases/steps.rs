@@ -190,9 +190,22 @@ impl Passage<'_> {
     ) -> Result<(), Stop> {
         while let Some(need) = self.run_ready(chain, progress)? {
             // Processors and the authorizer of a rule come after the login, and are trusted no more than its backend.
-            if matches!(need, Need::Process(_))
-                || matches!(need, Need::Call(_)) && chain.rule.is_some()
-            {
+            #[deny(
+                clippy::wildcard_enum_match_arm,
+                clippy::match_wildcard_for_single_variants
+            )]
+            let is_untrusted = match need {
+                Need::Process(_) => true,
+                Need::Call(_) => chain.rule.is_some(),
+                Need::BodyLimit(_)
+                | Need::Session
+                | Need::Counter(_)
+                | Need::ApiKey(_)
+                | Need::Password(_)
+                | Need::Token(_)
+                | Need::Login(_) => false,
+            };
+            if is_untrusted {
                 self.remove_login_cookies();
             }
             let identity = progress.run.identity.as_deref();
