@@ -20,6 +20,8 @@ pub trait NeedsLevel {
 ///
 /// The fields before the semicolon are as old as their struct. Each later field follows it as
 /// `field => LEVEL`, and needs that level unless it has the default value of its type.
+///
+/// The error "pattern requires `..`" means that a list lacks a field. Add the field, not the `..`.
 macro_rules! struct_levels {
     ($($name:ident { $($field:ident),+ $(; $($later:ident => $level:ident),+ $(,)?)? })+) => {$(
         impl $crate::level::NeedsLevel for $name {
