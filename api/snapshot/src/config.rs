@@ -6,7 +6,6 @@ mod action;
 mod address;
 mod client;
 mod cors;
-mod encoding;
 mod external_auth;
 mod filter;
 mod grpc;

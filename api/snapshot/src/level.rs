@@ -15,6 +15,7 @@
 )]
 
 mod backends;
+mod encoding;
 mod gateways;
 mod keys;
 mod needs;
@@ -139,7 +140,7 @@ impl fmt::Display for Level {
 impl GatewayEntry {
     /// The level that the number of the encoded entry states. For the client settings of a
     /// listener, [`Level::of_entry`] decodes the entry instead.
-    pub(crate) fn level_to_mark(&self) -> Level {
+    fn level_to_mark(&self) -> Level {
         match self {
             Self::Gateway(gateway) => gateway.level(),
             Self::Listener(listener) => listener.level_without_client_settings(),

@@ -7,15 +7,11 @@
 //!
 //! A rule with a [`RuleSpec::stand_in`] is encoded as that stand-in, with the real rule in a field that older shards ignore. They would
 //! reject the whole revision otherwise, and hold back all changes of the Gateway until the last of them is upgraded.
-#![deny(
-    clippy::wildcard_enum_match_arm,
-    clippy::match_wildcard_for_single_variants
-)]
 
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 
-use super::{Filter, GatewayEntry, RuleSpec};
-use crate::Level;
+use super::Level;
+use crate::config::{Filter, GatewayEntry, RuleSpec};
 
 /// The field of a stand-in that contains the real rule. [`RuleSpec`] must never have a field with this number.
 const REAL_RULE: u64 = 31;
@@ -25,12 +21,12 @@ const MARKS: [(Level, u8); Level::MAX.0 as usize - 2] = [(Level(4), 32), (Level(
 
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.
-    pub(crate) fn is_listener_with_extensions(bytes: &[u8]) -> bool {
+    pub(super) fn is_listener_with_extensions(bytes: &[u8]) -> bool {
         number(bytes) == Some(5)
     }
 
     /// The level that the number of an encoded entry states, if any.
-    pub(crate) fn marked_level(bytes: &[u8]) -> Option<Level> {
+    pub(super) fn marked_level(bytes: &[u8]) -> Option<Level> {
         let (level, _) = mark_in(number(bytes)?.into())?;
         Some(level)
     }
