@@ -76,13 +76,13 @@ fn pure_in_code_map() -> BTreeSet<String> {
 
 /// Each effect with the first line that has it.
 fn effects(module: &Module) -> Vec<String> {
-    let of = |effect: &&str| {
-        let parts = source::tokens(effect);
-        let found = module
-            .tokens
-            .windows(parts.len())
-            .find(|here| here.iter().zip(&parts).all(|(a, b)| a.text == b.text));
-        found.map(|here| format!("{effect} (line {})", here[0].line))
+    let paths = source::paths_and_words(&module.tokens);
+    let first_use = |effect: &&str| {
+        let parts: Vec<&str> = effect.split("::").collect();
+        let found = paths
+            .iter()
+            .find(|used| used.path.windows(parts.len()).any(|here| here == parts));
+        found.map(|used| format!("{effect} (line {})", used.line))
     };
-    EFFECTS.iter().filter_map(of).collect()
+    EFFECTS.iter().filter_map(first_use).collect()
 }

@@ -1,15 +1,14 @@
-//! Reads Rust source as tokens, with the modules of a package and the paths that each module uses. Test code is left out.
+//! The modules of a package, and the paths that each module uses. Test code is left out.
+//!
+//! `syn` parses only the `use` declarations. Other paths are read from the token trees, because a
+//! syntax tree does not show the arguments of macros, and takes long to build in a test.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-/// A word, a number, `::` or one other character, with its line. Comments and literals of text are left out.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Token {
-    pub(super) text: String,
-    pub(super) line: usize,
-}
+use proc_macro2::{Delimiter, Group, Ident, Spacing, TokenStream, TokenTree};
+use syn::UseTree;
 
 /// Path of a module within its package; the root is empty.
 pub(super) type ModulePath = Vec<String>;
@@ -21,7 +20,7 @@ pub(super) struct Module {
     pub(super) file: String,
     /// Whether the first line says `[pure]` at its end.
     pub(super) is_marked_pure: bool,
-    pub(super) tokens: Vec<Token>,
+    pub(super) tokens: TokenStream,
 }
 
 /// The modules below `package`/src that have a file of their own.
@@ -40,19 +39,15 @@ pub(super) fn modules(package: &Path) -> BTreeMap<ModulePath, Module> {
 /// Reads a file, then the files of the modules that it declares, which are in `folder`.
 fn read(file: &Path, folder: &Path, path: ModulePath, found: &mut BTreeMap<ModulePath, Module>) {
     let text = fs::read_to_string(file).unwrap();
-    let tokens = without_tests(&tokens(&text));
-    for declared in tokens.windows(3) {
-        if declared[0].text != "mod" || declared[2].text != ";" {
-            continue;
-        }
-        let name = &declared[1].text;
-        let folder = folder.join(name);
+    let tokens = tokens(&text);
+    for name in declared_modules(&tokens) {
+        let folder = folder.join(&name);
         let files = [folder.with_extension("rs"), folder.join("mod.rs")];
         // A module with a `#[path]` counts as a part of its parent.
         let Some(child) = files.iter().find(|file| file.exists()) else {
             continue;
         };
-        let path = path.iter().chain([name]).cloned().collect();
+        let path = path.iter().chain([&name]).cloned().collect();
         read(child, &folder, path, found);
     }
     let first = text.lines().next().unwrap_or_default();
@@ -73,96 +68,45 @@ fn relative(file: &Path) -> String {
         .to_string()
 }
 
-/// Splits source text.
-pub(super) fn tokens(text: &str) -> Vec<Token> {
-    let mut tokens = Vec::new();
-    let (mut rest, mut line) = (text, 1);
-    while let Some(first) = rest.chars().next() {
-        let length = if rest.starts_with("//") {
-            rest.find('\n').unwrap_or(rest.len())
-        } else if rest.starts_with("/*") {
-            rest.find("*/").map_or(rest.len(), |end| end + 2)
-        } else if let Some(length) = text_literal(rest) {
-            length
-        } else {
-            let is_word = |c: char| c.is_alphanumeric() || c == '_';
-            let length = match first {
-                _ if is_word(first) => rest.find(|c| !is_word(c)).unwrap_or(rest.len()),
-                ':' if rest.starts_with("::") => 2,
-                _ => first.len_utf8(),
-            };
-            if !first.is_whitespace() {
-                let text = rest[..length].to_owned();
-                tokens.push(Token { text, line });
-            }
-            length
-        };
-        line += rest[..length].matches('\n').count();
-        rest = &rest[length..];
-    }
-    tokens
+/// The tokens of source text, without its test code.
+pub(super) fn tokens(text: &str) -> TokenStream {
+    without_tests(text.parse().unwrap())
 }
 
-/// Length of a literal of text at the start, if there is one.
-fn text_literal(rest: &str) -> Option<usize> {
-    let raw = rest.trim_start_matches(['b', 'c']);
-    if let Some(raw) = raw.strip_prefix('r') {
-        let hashes = raw.len() - raw.trim_start_matches('#').len();
-        if raw[hashes..].starts_with('"') {
-            let end = format!("\"{}", "#".repeat(hashes));
-            let start = rest.len() - raw.len() + hashes + 1;
-            return Some(start + rest[start..].find(&end)? + end.len());
-        }
-    }
-    let prefix = rest.len() - raw.len();
-    let quote = raw
-        .chars()
-        .next()
-        .filter(|c| (*c == '"' || *c == '\'') && prefix <= 1)?;
-    // A lifetime: a quote that no other quote follows.
-    if quote == '\'' && !raw[1..].starts_with('\\') && raw[1..].chars().nth(1) != Some('\'') {
-        return None;
-    }
-    let mut escaped = false;
-    let end = raw[1..].find(|c| {
-        let ends = c == quote && !escaped;
-        escaped = c == '\\' && !escaped;
-        ends
-    })?;
-    Some(prefix + 1 + end + 1)
-}
-
-/// Removes each item below `#[cfg(test)]`.
-fn without_tests(tokens: &[Token]) -> Vec<Token> {
-    const TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
+/// Removes each item, field or statement below `#[cfg(test)]`.
+fn without_tests(tokens: TokenStream) -> TokenStream {
     let mut kept = Vec::new();
-    let mut at = 0;
-    while at < tokens.len() {
-        let here = tokens[at..].iter().map(|token| token.text.as_str());
-        if here.take(TEST.len()).eq(TEST) {
-            at += TEST.len();
-            at += item_length(&tokens[at..]);
+    let mut tokens = tokens.into_iter();
+    while let Some(token) = tokens.next() {
+        let TokenTree::Group(group) = token else {
+            kept.push(token);
+            continue;
+        };
+        let is_attribute = kept.last().is_some_and(|last| is_punct(last, '#'));
+        if is_attribute && group.to_string().replace(' ', "") == "[cfg(test)]" {
+            kept.pop();
+            tokens.find(|token| match token {
+                TokenTree::Group(group) => group.delimiter() == Delimiter::Brace,
+                other => is_punct(other, ';'),
+            });
         } else {
-            kept.push(tokens[at].clone());
-            at += 1;
+            let (delimiter, inner) = (group.delimiter(), group.stream());
+            kept.push(Group::new(delimiter, without_tests(inner)).into());
         }
     }
-    kept
+    kept.into_iter().collect()
 }
 
-/// Tokens of an item: up to its semicolon or its closing brace.
-fn item_length(tokens: &[Token]) -> usize {
-    let mut depth = 0_usize;
-    for (at, token) in tokens.iter().enumerate() {
-        match token.text.as_str() {
-            "{" | "(" | "[" => depth += 1,
-            "}" if depth == 1 => return at + 1,
-            "}" | ")" | "]" => depth = depth.saturating_sub(1),
-            ";" if depth == 0 => return at + 1,
-            _ => {}
+/// The names in the `mod NAME;` declarations of a file.
+fn declared_modules(tokens: &TokenStream) -> Vec<String> {
+    let tokens: Vec<TokenTree> = tokens.clone().into_iter().collect();
+    let names = tokens.windows(3).filter_map(|three| match three {
+        [TokenTree::Ident(keyword), name, end] if keyword == "mod" && is_punct(end, ';') => {
+            Some(name.to_string())
         }
-    }
-    tokens.len()
+        _ => None,
+    });
+    names.collect()
 }
 
 /// A path that source text contains, such as `crate::worker::Worker`. A `use` with braces gives several.
@@ -175,63 +119,100 @@ pub(super) struct Used {
 }
 
 /// All paths of at least two segments, and those of each `use`.
-pub(super) fn paths(tokens: &[Token]) -> Vec<Used> {
+pub(super) fn paths(tokens: &TokenStream) -> Vec<Used> {
     let mut found = Vec::new();
-    let mut at = 0;
-    while at < tokens.len() {
-        let is_use = tokens[at].text == "use";
-        at += usize::from(is_use);
-        let length = tree(&tokens[at..], &[], is_use, &mut found);
-        at += length.max(1);
-    }
-    found.retain(|used| used.path.len() > 1 || used.imported_as.is_some());
+    add_paths(tokens.clone(), 2, &mut found);
     found
 }
 
-/// Reads a path, with the branches of its braces, and returns the number of its tokens.
-fn tree(tokens: &[Token], before: &[String], is_use: bool, found: &mut Vec<Used>) -> usize {
-    let text = |at: usize| tokens.get(at).map_or("", |token| token.text.as_str());
-    let is_word = |at: usize| text(at).starts_with(|c: char| c.is_alphabetic() || c == '_');
-    let mut path = before.to_vec();
-    let mut at = usize::from(text(0) == "::");
-    loop {
-        if is_word(at) {
-            path.push(text(at).to_owned());
-            at += 1;
-            if text(at) == "::"
-                && (is_word(at + 1) || (is_use && ["{", "*"].contains(&text(at + 1))))
-            {
-                at += 1;
-                continue;
+/// All paths, and each single word as a path of one segment.
+pub(super) fn paths_and_words(tokens: &TokenStream) -> Vec<Used> {
+    let mut found = Vec::new();
+    add_paths(tokens.clone(), 1, &mut found);
+    found
+}
+
+fn add_paths(tokens: TokenStream, segments_min: usize, found: &mut Vec<Used>) {
+    let tokens: Vec<TokenTree> = tokens.into_iter().collect();
+    let mut rest = tokens.as_slice();
+    while let [first, others @ ..] = rest {
+        rest = others;
+        match first {
+            TokenTree::Group(group) => add_paths(group.stream(), segments_min, found),
+            TokenTree::Ident(word) => {
+                if word == "use"
+                    && let Some((tree, after)) = use_tree(rest)
+                {
+                    add_imports(&tree, &[], found);
+                    rest = after;
+                    continue;
+                }
+                let mut segments = vec![word];
+                while let [
+                    TokenTree::Punct(colon),
+                    second,
+                    TokenTree::Ident(next),
+                    after @ ..,
+                ] = rest
+                    && colon.as_char() == ':'
+                    && colon.spacing() == Spacing::Joint
+                    && is_punct(second, ':')
+                {
+                    segments.push(next);
+                    rest = after;
+                }
+                if segments.len() >= segments_min {
+                    found.push(Used::new(&segments, None));
+                }
             }
-        } else if is_use && text(at) == "{" {
-            at += 1;
-            while at < tokens.len() && text(at) != "}" {
-                at += tree(&tokens[at..], &path, true, found).max(1);
-            }
-            return at + 1;
-        } else if is_use && text(at) == "*" {
-            at += 1;
-        } else {
-            return at;
+            TokenTree::Punct(_) | TokenTree::Literal(_) => {}
         }
-        break;
     }
-    let line = tokens[at - 1].line;
-    if path.last().is_some_and(|last| last == "self") && path.len() > 1 {
-        path.pop();
+}
+
+/// Parses what follows the keyword `use`, and returns it with the tokens after it. `None` for
+/// `use<'a>` in a return type, and for a declaration with the variables of a macro.
+fn use_tree(tokens: &[TokenTree]) -> Option<(UseTree, &[TokenTree])> {
+    let end = tokens.iter().position(|token| is_punct(token, ';'))?;
+    let path = tokens[..end]
+        .iter()
+        .skip_while(|token| is_punct(token, ':'));
+    Some((syn::parse2(path.cloned().collect()).ok()?, &tokens[end..]))
+}
+
+/// Adds a path for each leaf of a `use` declaration.
+fn add_imports(tree: &UseTree, before: &[&Ident], found: &mut Vec<Used>) {
+    let (name, alias) = match tree {
+        UseTree::Path(path) => {
+            return add_imports(&path.tree, &[before, &[&path.ident]].concat(), found);
+        }
+        UseTree::Group(group) => {
+            for branch in &group.items {
+                add_imports(branch, before, found);
+            }
+            return;
+        }
+        UseTree::Glob(_) => (None, None),
+        UseTree::Name(name) => (Some(&name.ident), None),
+        UseTree::Rename(rename) => (Some(&rename.ident), Some(&rename.rename)),
+    };
+    let mut segments = before.to_vec();
+    segments.extend(name.filter(|name| *name != "self" || before.is_empty()));
+    found.push(Used::new(&segments, alias.or(segments.last().copied())));
+}
+
+impl Used {
+    fn new(segments: &[&Ident], imported_as: Option<&Ident>) -> Self {
+        Self {
+            path: segments.iter().map(ToString::to_string).collect(),
+            imported_as: imported_as.map(ToString::to_string),
+            line: segments.last().map_or(0, |last| last.span().start().line),
+        }
     }
-    let mut imported_as = is_use.then(|| path.last().cloned()).flatten();
-    if is_use && text(at) == "as" {
-        imported_as = Some(text(at + 1).to_owned());
-        at += 2;
-    }
-    found.push(Used {
-        path,
-        imported_as,
-        line,
-    });
-    at
+}
+
+fn is_punct(token: &TokenTree, character: char) -> bool {
+    matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
 }
 
 #[cfg(test)]
@@ -239,22 +220,28 @@ mod tests {
     use super::*;
 
     fn words(text: &str) -> String {
-        let tokens = without_tests(&tokens(text));
-        let words: Vec<&str> = tokens.iter().map(|token| token.text.as_str()).collect();
+        let found = paths_and_words(&tokens(text));
+        let words: Vec<String> = found.iter().map(|used| used.path.join("::")).collect();
         words.join(" ")
     }
 
     #[test]
     fn comments_text_and_tests_are_left_out() {
         assert_eq!(words("a // b\nc /* d */ e"), "a c e");
-        assert_eq!(words(r#"f("x \" y", 'z', '\'', b"q") g"#), "f ( , , , ) g");
-        assert_eq!(words("r#\"a \" b\"# c br\"d\" e"), "c e");
-        assert_eq!(
-            words("fn f<'a>(x: &'a str)"),
-            "fn f < ' a > ( x : & ' a str )"
-        );
-        assert_eq!(words("a; #[cfg(test)] mod tests { fn x() {} } b"), "a ; b");
+        assert_eq!(words(r#"f("x::y", 'z', b"q") g"#), "f g");
+        assert_eq!(words("a; #[cfg(test)] mod tests { fn x() {} } b"), "a b");
         assert_eq!(words("#[cfg(test)] mod tests; b"), "b");
+        assert_eq!(words("impl A { #[cfg(test)] fn x() {} }"), "impl A");
+    }
+
+    #[test]
+    fn a_path_in_a_macro_is_found_with_its_line() {
+        let found = paths(&tokens("fn f(a: B) -> impl C + use<> {\n    m!(d::E);\n}"));
+        let found: Vec<_> = found
+            .iter()
+            .map(|used| (used.path.join("::"), used.line))
+            .collect();
+        assert_eq!(found, [("d::E".to_owned(), 2)]);
     }
 
     #[test]
