@@ -1,5 +1,5 @@
-//! What crosses every boundary of Shardway: structural ids, revisions, the table of kinds, condition and reason
-//! names, the form of a path.
+//! What crosses every boundary of Shardway: structural ids, revisions, the table of kinds, condition types and
+//! reasons, the form of a path.
 //!
 //! ```text
 //!   api  <--  api/snapshot, api/wire, operator/*, shard-proxy/*      (it depends on nothing else of ours)

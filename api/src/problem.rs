@@ -3,13 +3,13 @@
 use std::fmt;
 
 use crate::ObjectKey;
-use crate::condition::reasons;
+use crate::condition::Reason;
 
 /// One mistake. It is displayed as `FIELD: TEXT`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Problem {
-    /// Its code: one of [`reasons`].
-    pub reason: &'static str,
+    /// Its code.
+    pub reason: Reason,
     /// Where it is.
     pub field: FieldPath,
     /// The object that the field refers to, if the mistake is that this object does not exist.
@@ -32,22 +32,23 @@ macro_rules! problem {
 
 impl Problem {
     /// A problem of a whole object.
-    pub fn new(reason: &'static str, text: impl Into<String>) -> Self {
+    pub fn new(reason: Reason, text: impl Into<String>) -> Self {
         Self {
             reason,
+            field: FieldPath::default(),
+            referent: None,
             text: text.into(),
-            ..Self::default()
         }
     }
 
     /// A problem with the reason `UnsupportedValue`.
     pub fn unsupported(text: impl Into<String>) -> Self {
-        Self::new(reasons::UNSUPPORTED_VALUE, text)
+        Self::new(Reason::UnsupportedValue, text)
     }
 
     /// A problem with the reason `Invalid`.
     pub fn invalid(text: impl Into<String>) -> Self {
-        Self::new(reasons::INVALID, text)
+        Self::new(Reason::Invalid, text)
     }
 
     /// Sets its field. A field that it has already is within this one.
@@ -102,6 +103,12 @@ impl Problem {
     pub fn is_like(&self, other: &Self) -> bool {
         (self.reason, &self.referent, &self.text) == (other.reason, &other.referent, &other.text)
             && self.field.names().eq(other.field.names())
+    }
+}
+
+impl Default for Problem {
+    fn default() -> Self {
+        Self::invalid("")
     }
 }
 

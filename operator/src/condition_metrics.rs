@@ -25,7 +25,7 @@ impl Source for ConditionMetrics {
         for (object, defects) in statuses.failing() {
             // Several listeners or parents can have the same reason.
             for (condition, reason) in
-                BTreeSet::from_iter(defects.iter().map(|of| (&of.condition, &of.reason)))
+                BTreeSet::from_iter(defects.iter().map(|of| (&of.condition, of.reason.as_str())))
             {
                 *counts.entry((&object.kind, condition, reason)).or_default() += 1;
             }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api_telemetry::metrics::{Desc, HistogramValue, Labels, Sink, Source};
 use api_telemetry::names;
 use operator_status::Statuses;
@@ -47,7 +47,7 @@ impl Source for DeprecatedMetrics {
         let quarantined = statuses.failing().filter(|(_, defects)| {
             defects
                 .iter()
-                .any(|defect| defect.reason == reasons::QUARANTINED)
+                .any(|defect| defect.reason == Reason::Quarantined)
         });
         sink.gauge(names::OBJECTS_QUARANTINED, &[], quarantined.count() as f64);
     }

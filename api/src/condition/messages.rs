@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use super::reasons;
+use super::Reason;
 
 /// The figures in `shardway.dev/Propagated`: `2/3 shards, revision 8, 14 ms`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,8 +69,8 @@ pub fn waiting_for_address(state: &str, advice: Option<&str>) -> String {
 }
 
 /// Whether a condition has a message of [`waiting_for_address`].
-pub fn is_waiting_for_address(reason: &str, message: &str) -> bool {
-    reason == reasons::ADDRESS_NOT_ASSIGNED
+pub fn is_waiting_for_address(reason: Reason, message: &str) -> bool {
+    reason == Reason::AddressNotAssigned
         && message
             .split(';')
             .next()
@@ -107,11 +107,11 @@ mod tests {
             "no address yet; wait"
         );
         assert!(is_waiting_for_address(
-            reasons::ADDRESS_NOT_ASSIGNED,
+            Reason::AddressNotAssigned,
             "no address yet; wait"
         ));
         assert!(!is_waiting_for_address(
-            reasons::ADDRESS_NOT_ASSIGNED,
+            Reason::AddressNotAssigned,
             "the name is taken; not deleted yet"
         ));
     }

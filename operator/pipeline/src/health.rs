@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{CertificateKey, TenantId};
 use api_admin::rollout::StageState;
 use api_snapshot::slo::Sli;
@@ -97,7 +97,7 @@ impl Health {
 
 #[derive(Debug, Default)]
 pub(crate) struct VersionCounts {
-    pub(crate) held: BTreeMap<&'static str, u32>,
+    pub(crate) held: BTreeMap<Reason, u32>,
     pub(crate) stages: BTreeMap<StageState, u64>,
     pub(crate) history_bytes: usize,
 }
@@ -105,15 +105,15 @@ pub(crate) struct VersionCounts {
 impl VersionCounts {
     fn collect(&self, sink: &mut dyn Sink) {
         for reason in [
-            reasons::PINNED,
-            reasons::STAGED,
-            reasons::REVERTED,
-            reasons::BATCH_INCOMPLETE,
+            Reason::Pinned,
+            Reason::Staged,
+            Reason::Reverted,
+            Reason::BatchIncomplete,
         ] {
             sink.gauge(
                 names::OBJECTS_HELD,
-                &[("reason", reason)],
-                self.held.get(reason).copied().unwrap_or_default().into(),
+                &[("reason", reason.as_str())],
+                self.held.get(&reason).copied().unwrap_or_default().into(),
             );
         }
         for (state, result) in [

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::wake::{WakeAction, Workload};
 use api::{GatewayKey, Revision, TenantDirectory};
 use api_pool::PoolSize;
@@ -325,7 +325,7 @@ impl GatewayServices {
         facts.addresses = addresses.collect();
         if let Some(problem) = &observed.problem {
             match problem.reason {
-                reasons::PARTIALLY_ASSIGNED => {
+                Reason::PartiallyAssigned => {
                     facts.partially_assigned = Some(problem.message.clone());
                 }
                 reason => facts.not_placed = Some((reason, problem.message.clone())),

@@ -12,7 +12,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, Revision, RouteKey,
 };
@@ -388,7 +388,7 @@ impl StatusProjector {
                 .retain(|condition| condition.type_ != types::PROGRAMMED);
             ancestor.conditions.push(Condition::no(
                 types::PROGRAMMED,
-                reasons::RECONCILING,
+                Reason::Reconciling,
                 "the shards of the Gateway do not serve it yet",
                 generation,
             ));
@@ -538,14 +538,14 @@ fn add_unreadable_routes(
 }
 
 /// The reason of `Programmed` for a Gateway that could not be placed.
-fn reason(error: &PlanError) -> &'static str {
+fn reason(error: &PlanError) -> Reason {
     match error {
-        PlanError::RangeExhausted { .. } => reasons::ADDRESS_NOT_ASSIGNED,
+        PlanError::RangeExhausted { .. } => Reason::AddressNotAssigned,
         PlanError::PublicPortInUse { .. } | PlanError::PublicPortsExhausted { .. } => {
-            reasons::ADDRESS_NOT_USABLE
+            Reason::AddressNotUsable
         }
         PlanError::TargetPortsExhausted { .. } | PlanError::TooManyRetired { .. } => {
-            reasons::NO_RESOURCES
+            Reason::NoResources
         }
     }
 }

@@ -1,6 +1,6 @@
 //! What `check` reports about an Ingress.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::ingress::ANNOTATION_PREFIX;
 use operator_ingress::{Finding, Verdict};
 use operator_objects::spec::Ingress;
@@ -69,7 +69,9 @@ pub(super) fn problems_and_notes(
 /// Whether requests fail whatever the platform permits. Certificates are rarely in a repository.
 fn is_certain(defect: &Defect) -> bool {
     defect.condition != types::DEGRADED
-        && ![reasons::REF_NOT_PERMITTED, reasons::HOSTNAME_NOT_OWNED].contains(&&*defect.reason)
+        && !defect
+            .reason
+            .is_in(&[Reason::RefNotPermitted, Reason::HostnameNotOwned])
         && !defect.waits_for_certificate()
 }
 

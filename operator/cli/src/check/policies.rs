@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, ObjectKey};
 use api::{Problem, problem};
 use operator_objects::Document;
@@ -74,8 +74,10 @@ pub(super) fn of_status(key: &ObjectKey, status: &Value) -> Vec<Problem> {
     let conditions = ancestors.flat_map(|ancestor| list(&ancestor["conditions"]));
     let lost = conditions.filter(|condition| {
         condition["type"] == types::PROGRAMMED
-            && [reasons::OVERRIDDEN, reasons::PARTIALLY_PROGRAMMED]
-                .contains(&text(&condition["reason"]).as_str())
+            && matches!(
+                Reason::of(condition),
+                Some(Reason::Overridden | Reason::PartiallyProgrammed)
+            )
     });
     lost.map(|condition| Problem::invalid(text(&condition["message"])))
         .collect()

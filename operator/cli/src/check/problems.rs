@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Kind, ObjectKey, PoolKey, RouteKey};
 use operator_index::Index;
 use operator_objects::{Document, Problem, Unused};
@@ -196,7 +196,7 @@ impl Findings {
         for defect in operator_status::translated_defects(status, Some(translated)) {
             // `unserved` warns about a target that can be in another repository. For a SecurityPolicy it stays an error, because a mistyped
             // name leaves the application open.
-            if defect.reason == reasons::TARGET_NOT_FOUND
+            if defect.reason == Reason::TargetNotFound
                 && matches!(
                     Kind::of(key),
                     Some(Kind::TrafficPolicy | Kind::BackendPolicy)
@@ -212,8 +212,9 @@ impl Findings {
                 locator.is_issued_by_cert_manager(key) && defect.waits_for_certificate();
             let errors = locator.errors_of(key, &defect).into_iter();
             if RouteKey::of(key).is_some()
-                && [reasons::UNSUPPORTED_VALUE, reasons::INCOMPATIBLE_FILTERS]
-                    .contains(&defect.reason.as_str())
+                && defect
+                    .reason
+                    .is_in(&[Reason::UnsupportedValue, Reason::IncompatibleFilters])
             {
                 self.own.extend(errors.clone());
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::Kind;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use jiff::Timestamp;
 use operator_objects::spec::Ingress;
 use operator_objects::spec::LabelSelector;
@@ -156,7 +156,7 @@ impl Row<'_> {
     fn programmed(&self) -> String {
         match condition(&self.object["status"], types::PROGRAMMED) {
             None => "Unknown".into(),
-            Some(found) if found["reason"] == reasons::PARTIAL => text(&found["reason"]),
+            Some(found) if found["reason"] == Reason::Partial => text(&found["reason"]),
             Some(found) => text(&found["status"]),
         }
     }

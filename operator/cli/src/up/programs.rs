@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use api::Kind;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::process::Command;
@@ -232,8 +232,8 @@ impl Programs {
             .flat_map(|gateway| conditions(&gateway["status"]))
             .any(|condition| {
                 condition["type"] == types::PROGRAMMED
-                    && (condition["reason"] == reasons::PENDING
-                        || condition["reason"] == reasons::PARTIAL)
+                    && (condition["reason"] == Reason::Pending
+                        || condition["reason"] == Reason::Partial)
             }))
     }
 }

@@ -231,7 +231,7 @@ impl Observation {
         let is_current = first["observedGeneration"] == object["metadata"]["generation"];
         first["message"]
             .as_str()
-            .filter(|_| is_current && first["reason"] == api::condition::reasons::OTHER_CLASS)
+            .filter(|_| is_current && first["reason"] == api::condition::Reason::OtherClass)
     }
 
     pub(super) fn uid(&self) -> Option<String> {
@@ -245,7 +245,7 @@ impl Observation {
 /// The condition that reports that an object is in effect.
 fn default_condition(resource: Resource) -> Option<&'static str> {
     match resource.info().status {
-        _ if resource.kind() == Some(api::Kind::ShardPool) => Some("Ready"),
+        _ if resource.kind() == Some(api::Kind::ShardPool) => Some(api::condition::types::READY),
         _ if resource.kind() == Some(api::Kind::Rollback) => Some(types::PROPAGATED),
         StatusShape::Conditions | StatusShape::Ancestors => Some(types::ACCEPTED),
         StatusShape::Listeners => Some(types::PROGRAMMED),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::Problem;
-use api::condition::{reasons, types};
+use api::condition::{AnyReason, Reason, types};
 use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
@@ -16,12 +16,12 @@ const MUST_NOT_BE_TRUE: [&str; 4] = [
 ];
 
 /// A condition that reports a mistake.
-#[derive(Debug, Clone, Default, Eq)]
+#[derive(Debug, Clone, Eq)]
 pub struct Defect {
     /// Type of the condition.
     pub condition: String,
     /// Its reason.
-    pub reason: String,
+    pub reason: AnyReason,
     /// Its message, with the listener that has it.
     pub message: String,
     /// The name of that listener.
@@ -39,10 +39,21 @@ impl PartialEq for Defect {
 }
 
 impl Defect {
+    /// Creates the defect of a whole object, without the parts of its problems.
+    pub fn new(condition: &str, reason: Reason, message: String) -> Self {
+        Self {
+            condition: condition.into(),
+            reason: reason.into(),
+            message,
+            listener: None,
+            problems: Vec::new(),
+        }
+    }
+
     /// Whether a listener only lacks its certificates. That is normal until cert-manager has issued them.
     pub fn waits_for_certificate(&self) -> bool {
         self.problems.iter().any(|problem| {
-            problem.reason == reasons::INVALID_CERTIFICATE_REF && problem.referent.is_some()
+            problem.reason == Reason::InvalidCertificateRef && problem.referent.is_some()
         })
     }
 
@@ -72,7 +83,7 @@ impl Defect {
         } else {
             "False"
         };
-        serde_json::json!({"type": self.condition, "status": status, "reason": self.reason, "message": self.message, "observedGeneration": generation})
+        serde_json::json!({"type": self.condition, "status": status, "reason": self.reason.as_str(), "message": self.message, "observedGeneration": generation})
     }
 }
 
@@ -100,12 +111,12 @@ pub fn defects(status: &Value) -> Vec<Defect> {
             .unwrap_or_default();
         for (position, condition) in mistakes(scope).enumerate() {
             let text = |field: &str| condition[field].as_str().unwrap_or_default().to_owned();
-            let (reason, message) = (text("reason"), format!("{prefix}{}", text("message")));
-            let is_summary = [
-                reasons::LISTENERS_NOT_VALID,
-                reasons::LISTENERS_NOT_RESOLVED,
-            ]
-            .contains(&&*reason);
+            let (reason, message) = (
+                AnyReason::of(condition),
+                format!("{prefix}{}", text("message")),
+            );
+            let is_summary =
+                reason.is_in(&[Reason::ListenersNotValid, Reason::ListenersNotResolved]);
             let follows = is_summary && !found.is_empty()
                 || condition["type"] == types::PROGRAMMED
                     && (position > 0 || prefix.is_empty() && !found.is_empty());
@@ -115,7 +126,7 @@ pub fn defects(status: &Value) -> Vec<Defect> {
                     reason,
                     message,
                     listener: listener.map(str::to_owned),
-                    problems: vec![Problem::new("", text("message"))],
+                    problems: vec![Problem::invalid(text("message"))],
                 });
             }
         }
@@ -161,13 +172,14 @@ fn mistakes(value: &Value) -> impl Iterator<Item = &Value> {
             types::PROGRAMMED,
             types::PLACED,
         ];
-        let is_harmless = is("reason", reasons::PENDING)
-            || is("reason", reasons::WAITING)
-            || is("reason", reasons::RECONCILING)
-            || is("reason", reasons::OVERRIDDEN);
+        let reason = Reason::of(condition);
+        let is_harmless = matches!(
+            reason,
+            Some(Reason::Pending | Reason::Waiting | Reason::Reconciling | Reason::Overridden)
+        );
         match is("status", "True") {
             // A CDN in front of the Gateway can expect another name.
-            true if is("reason", reasons::CERTIFICATE_NAME_MISMATCH) => false,
+            true if reason == Some(Reason::CertificateNameMismatch) => false,
             true => MUST_NOT_BE_TRUE.iter().any(|of| is("type", of)),
             false => must_be_true.iter().any(|of| is("type", of)) && !is_harmless,
         }

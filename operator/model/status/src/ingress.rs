@@ -1,6 +1,6 @@
 //! The problems of an Ingress, in its own terms. They come from its conversion, and from the statuses of the derived objects. [pure]
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::ingress::annotations_of;
 use api::{FieldPath, Problem};
 use api::{Kind, ObjectKey};
@@ -55,8 +55,8 @@ pub fn ingress_defects(
             .any(|part| format!("{}:", key.name).contains(part));
         // These only repeat the problem of the Gateway or of the route.
         let is_news = |one: &Defect| {
-            one.reason != reasons::TARGET_NOT_FOUND
-                && (&*one.condition, &*one.reason) != (types::PROGRAMMED, reasons::INVALID)
+            one.reason != Reason::TargetNotFound
+                && !(one.condition == types::PROGRAMMED && one.reason == Reason::Invalid)
                 && !(has_failed_gateway && one.condition != types::RESOLVED_REFS)
         };
         all.extend(
@@ -87,29 +87,23 @@ pub fn ingress_replacements(translation: &Translation, report: &Report<'_>) -> V
 fn of_finding(finding: &Finding) -> Option<Defect> {
     let is_own = Kind::of(&finding.object) == Some(Kind::Ingress);
     let (condition, reason) = match finding.verdict {
-        Verdict::Refused => (types::PARTIALLY_INVALID, reasons::SETTING_REFUSED),
-        Verdict::Omitted if is_own => (types::DEGRADED, reasons::SETTING_OMITTED),
+        Verdict::Refused => (types::PARTIALLY_INVALID, Reason::SettingRefused),
+        Verdict::Omitted if is_own => (types::DEGRADED, Reason::SettingOmitted),
         _ => return None,
     };
+    let message = format!("{}: {}", finding.place(), finding.message);
     Some(Defect {
-        condition: condition.into(),
-        reason: reason.into(),
-        message: format!("{}: {}", finding.place(), finding.message),
         problems: vec![Problem::new(reason, &finding.message).at(finding.place())],
-        ..Defect::default()
+        ..Defect::new(condition, reason, message)
     })
 }
 
 fn missing_class(index: &Index) -> Defect {
     let class = index.host_rights().map_or("", |rights| &rights.class);
-    Defect {
-        condition: types::ACCEPTED.into(),
-        reason: reasons::INVALID_PARAMETERS.into(),
-        message: format!(
-            "Ingresses need the GatewayClass {class} with a shared address; ask the platform team"
-        ),
-        ..Defect::default()
-    }
+    let message = format!(
+        "Ingresses need the GatewayClass {class} with a shared address; ask the platform team"
+    );
+    Defect::new(types::ACCEPTED, Reason::InvalidParameters, message)
 }
 
 fn of_gateway(defect: Defect) -> Defect {
@@ -119,7 +113,7 @@ fn of_gateway(defect: Defect) -> Defect {
                 .field
                 .names()
                 .any(|name| name == "caCertificateRefs")
-        }) || defect.reason == reasons::NO_VALID_CA_CERTIFICATE =>
+        }) || defect.reason == Reason::NoValidCACertificate =>
         {
             "auth-tls-secret"
         }
@@ -139,7 +133,7 @@ fn of_object(key: &ObjectKey, defect: Defect) -> Defect {
         _ => own_field.and_then(annotations_of).unwrap_or("spec.rules"),
     };
     let mut defect = with_field(field, defect);
-    if field == "auth-url" && defect.reason == reasons::REF_NOT_PERMITTED {
+    if field == "auth-url" && defect.reason == Reason::RefNotPermitted {
         defect.message += ", or the value ingress.authorizers of the chart";
     }
     defect

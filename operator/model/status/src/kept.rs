@@ -1,6 +1,6 @@
 //! Keeps parts of a Gateway's old status while a revision is pending or a Secret has not been read yet.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use serde_json::Value;
 
 /// Keeps `Programmed` of a Gateway and its listeners if it was True for the same generation and is now only pending. The pending
@@ -28,7 +28,7 @@ pub(crate) fn keep_programmed(old: &Value, new: &mut Value) {
 pub(crate) fn keep_unread_listeners(old: &Value, new: &mut Value) {
     let is_unread = |listener: &Value| {
         condition(listener, types::RESOLVED_REFS)
-            .is_some_and(|refs| refs["reason"] == reasons::PENDING)
+            .is_some_and(|refs| refs["reason"] == Reason::Pending)
     };
     if !list(new, "listeners").iter().any(is_unread) {
         return;
@@ -79,7 +79,7 @@ fn keep_programmed_condition(old: &Value, new: &mut Value) {
     let old = condition(old, types::PROGRAMMED).filter(|old| old["status"] == "True");
     if let Some(old) = old
         && let Some(new) = condition_mut(new, types::PROGRAMMED)
-        && new["reason"] == reasons::PENDING
+        && new["reason"] == Reason::Pending
         && new["observedGeneration"] == old["observedGeneration"]
     {
         *new = old.clone();

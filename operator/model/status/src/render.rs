@@ -8,6 +8,7 @@ mod route;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use api::condition::Reason;
 use api::{Coverage, PortKey, Revision, ShardId};
 use operator_translate::status::ClassStatus;
 use serde_json::{Value, json};
@@ -67,7 +68,7 @@ pub struct GatewayFacts {
     /// Newest revision that all live shards serve.
     pub propagated: Revision,
     /// Why the Gateway has no address or no port: a reason of `Programmed`, and a message.
-    pub not_placed: Option<(&'static str, String)>,
+    pub not_placed: Option<(Reason, String)>,
     /// Why some of the requested addresses are missing, if others are assigned.
     pub partially_assigned: Option<String>,
     /// State of the listeners, by port.
@@ -105,7 +106,7 @@ pub struct ParentFacts {
     /// What `ResolvedRefs` says about backends that exceed a limit.
     pub limited_backends: Option<String>,
     /// The reason and the message of `shardway.dev/Degraded`: why clients fail or reach another route.
-    pub degraded: Option<(&'static str, String)>,
+    pub degraded: Option<(Reason, String)>,
 }
 
 /// Renders the status of a GatewayClass.

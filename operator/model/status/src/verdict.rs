@@ -2,27 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::{reasons, types};
+use api::condition::{AnyReason, Reason, types};
 use serde_json::Value;
 
 use crate::defect::{Defect, defects, list, replaced_restrictions};
 
 /// Reasons that only a change of the object itself removes.
-const OWN_MISTAKES: [&str; 8] = [
-    reasons::PINNED_VERSION_INVALID,
-    reasons::INVALID,
-    reasons::SETTING_REFUSED,
-    reasons::UNSUPPORTED_VALUE,
-    reasons::UNSUPPORTED_PROTOCOL,
-    reasons::UNSUPPORTED_ADDRESS,
-    reasons::INCOMPATIBLE_FILTERS,
-    reasons::INVALID_KIND,
+const OWN_MISTAKES: [Reason; 8] = [
+    Reason::PinnedVersionInvalid,
+    Reason::Invalid,
+    Reason::SettingRefused,
+    Reason::UnsupportedValue,
+    Reason::UnsupportedProtocol,
+    Reason::UnsupportedAddress,
+    Reason::IncompatibleFilters,
+    Reason::InvalidKind,
 ];
 /// Reasons that can end without a change of any manifest.
-const SHORTAGES: [&str; 3] = [
-    reasons::PORT_UNAVAILABLE,
-    reasons::NO_RESOURCES,
-    reasons::ADDRESS_NOT_USABLE,
+const SHORTAGES: [Reason; 3] = [
+    Reason::PortUnavailable,
+    Reason::NoResources,
+    Reason::AddressNotUsable,
 ];
 
 /// The condition on which a [`Verdict`] depends.
@@ -63,11 +63,11 @@ pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdi
     }
     // The other conditions of a held object describe an earlier version.
     if let Some(held) = own_conditions(status).find(|one| one["type"] == types::PROPAGATED) {
-        match held["reason"].as_str() {
-            Some(reasons::PINNED | reasons::REVERTED) => {
+        match Reason::of(held) {
+            Some(Reason::Pinned | Reason::Reverted) => {
                 return Verdict::Refused(text(&held["message"]));
             }
-            Some(reasons::STAGED | reasons::BATCH_INCOMPLETE) => {
+            Some(Reason::Staged | Reason::BatchIncomplete) => {
                 return Verdict::Pending(text(&held["message"]));
             }
             _ => {}
@@ -77,10 +77,8 @@ pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdi
     let (mistakes, others): (Vec<Defect>, Vec<Defect>) =
         defects(status).into_iter().partition(is_in_manifests);
     let messages = || Vec::from_iter(mistakes.iter().chain(&others).map(|of| of.message.clone()));
-    let is_own = mistakes
-        .iter()
-        .any(|of| OWN_MISTAKES.contains(&of.reason.as_str()));
-    let reconciling = own_conditions(status).find(|one| one["reason"] == reasons::RECONCILING);
+    let is_own = mistakes.iter().any(|of| of.reason.is_in(&OWN_MISTAKES));
+    let reconciling = own_conditions(status).find(|one| one["reason"] == Reason::Reconciling);
     match met {
         _ if goal.is_strict && is_own => Verdict::Refused(messages().join("; ")),
         _ if goal.is_strict && !mistakes.is_empty() => Verdict::Blocked(messages().join("; ")),
@@ -103,7 +101,7 @@ pub fn verdict(status: &Value, generation: &Value, goal: Condition<'_>) -> Verdi
 /// The messages about fields of policies that have no effect. That can be intended, so they are not defects.
 fn lost_fields(status: &Value) -> Vec<String> {
     let partial = own_conditions(status).filter(|one| {
-        one["reason"] == reasons::PARTIALLY_PROGRAMMED || one["reason"] == reasons::OVERRIDDEN
+        one["reason"] == Reason::PartiallyProgrammed || one["reason"] == Reason::Overridden
     });
     let mut messages = BTreeSet::from_iter(partial.map(|one| text(&one["message"])));
     messages.extend(replaced_restrictions(status));
@@ -161,8 +159,8 @@ fn is_in_manifests(defect: &Defect) -> bool {
         types::PARTIALLY_INVALID,
     ]
     .contains(&defect.condition.as_str())
-        && !SHORTAGES.contains(&defect.reason.as_str())
-        || defect.reason == reasons::PINNED_VERSION_INVALID
+        && !defect.reason.is_in(&SHORTAGES)
+        || defect.reason == Reason::PinnedVersionInvalid
 }
 
 /// The message of the condition if it is True in all scopes. The error is `Pending` during a rollout, otherwise `Blocked`.
@@ -173,12 +171,12 @@ fn met(scopes: &[&Value], generation: i64, condition: &str) -> Result<String, Ve
             conditions(scope).find(|found| text(&found["type"]).eq_ignore_ascii_case(condition));
         let found =
             found.ok_or_else(|| Verdict::Blocked(format!("it has no condition {condition}")))?;
-        let (reason, message) = (text(&found["reason"]), text(&found["message"]));
+        let (reason, message) = (AnyReason::of(found), text(&found["message"]));
         if observed(found) < generation {
             return Err(Verdict::Blocked(outdated(observed(found), generation)));
-        } else if reason == reasons::PARTIAL {
+        } else if reason == Reason::Partial {
             return Err(Verdict::Pending(format!("not on all shards: {message}")));
-        } else if [reasons::WAITING, reasons::PENDING].contains(&&*reason) {
+        } else if reason.is_in(&[Reason::Waiting, Reason::Pending]) {
             return Err(Verdict::Pending(message));
         } else if found["status"] != "True" {
             return Err(Verdict::Blocked(format!("{reason}: {message}")));

@@ -4,7 +4,7 @@
 //! other gateways: a Service from a chart often cannot be changed.
 
 use api::RouteKind;
-use api::condition::reasons;
+use api::condition::Reason;
 use api_snapshot::facts::BackendProtocol;
 use operator_objects::spec::ServicePort;
 
@@ -60,7 +60,7 @@ pub(crate) fn check_protocol(
         ),
         _ => return Ok(()),
     };
-    Err(Problem::new(reasons::UNSUPPORTED_PROTOCOL, message))
+    Err(Problem::new(Reason::UnsupportedProtocol, message))
 }
 
 #[cfg(test)]

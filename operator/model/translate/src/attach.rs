@@ -1,6 +1,6 @@
 //! Attaches a route to listeners of a Gateway or a ListenerSet.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, Kind};
 use api_snapshot::config::AttachedHost;
 use operator_index::{Index, Parent};
@@ -34,7 +34,7 @@ pub(crate) fn attach<'g>(
 ) -> Result<Vec<(&'g AttachableListener, Vec<AttachedHost>)>, Problem> {
     if attachable.quarantined {
         let message = format!("Gateway {gateway} is quarantined because its translation failed");
-        return Err(Problem::new(reasons::QUARANTINED, message));
+        return Err(Problem::new(Reason::Quarantined, message));
     }
     let (kind, namespace) = (route.kind().kind(), &route.meta.namespace);
     // Its parent is the Gateway of its own host. If that refused one Ingress, another one would get the requests without their restrictions.
@@ -46,12 +46,12 @@ pub(crate) fn attach<'g>(
         let message = format!(
             "no listener of {parent} allows {kind}s from namespace {namespace}; check its allowedRoutes"
         );
-        Problem::new(reasons::NOT_ALLOWED_BY_LISTENERS, message)
+        Problem::new(Reason::NotAllowedByListeners, message)
     };
     let is_own = parent.namespace() == namespace;
     if all.is_empty() {
         let message = format!("{parent} has no valid listener; see its status");
-        return Err(Problem::new(reasons::NO_MATCHING_PARENT, message));
+        return Err(Problem::new(Reason::NoMatchingParent, message));
     }
     let visible: Vec<_> = all.iter().filter(|of| is_own || allows(of)).collect();
     if visible.is_empty() && !is_own {
@@ -69,14 +69,14 @@ pub(crate) fn attach<'g>(
         let message = format!(
             "the parentRef selects a listener of {parent} with protocol TLS, which accepts no TCPRoutes; use a TLSRoute, which also forwards the decrypted bytes if tls.mode is Terminate"
         );
-        return Err(Problem::new(reasons::NOT_ALLOWED_BY_LISTENERS, message));
+        return Err(Problem::new(Reason::NotAllowedByListeners, message));
     }
     if listeners.is_empty() {
         let protocol = protocol::listener_protocol_names(route.kind());
         let message = format!(
             "no listener that the parentRef selects in {parent} accepts {kind}s; it needs protocol {protocol}, and its allowedRoutes.kinds must be empty or contain {kind}"
         );
-        return Err(Problem::new(reasons::NOT_ALLOWED_BY_LISTENERS, message));
+        return Err(Problem::new(Reason::NotAllowedByListeners, message));
     }
     listeners.retain(|listener| allows(listener));
     if listeners.is_empty() {
@@ -95,10 +95,7 @@ pub(crate) fn attach<'g>(
             route.hostnames.join(", "),
             names(&visible)
         );
-        return Err(Problem::new(
-            reasons::NO_MATCHING_LISTENER_HOSTNAME,
-            message,
-        ));
+        return Err(Problem::new(Reason::NoMatchingListenerHostname, message));
     }
     Ok(attached)
 }
@@ -155,7 +152,7 @@ fn referenced<'g>(
         port.unwrap_or_default(),
         names(visible)
     );
-    Err(Problem::new(reasons::NO_MATCHING_PARENT, message))
+    Err(Problem::new(Reason::NoMatchingParent, message))
 }
 
 /// The hosts that a listener and a route have in common. Ignores hostnames of the route that do not match the listener's.

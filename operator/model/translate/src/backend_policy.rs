@@ -1,6 +1,6 @@
 //! What BackendPolicies and XBackendTrafficPolicies set for a backend.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{BackendKey, Kind};
 use api_snapshot::NeedsLevel;
 use api_snapshot::backend_settings::BackendSettings;
@@ -71,7 +71,7 @@ pub(crate) fn unverified_tls(
     let problem = refused.map(|name| {
         let namespace = &key.namespace;
         let message = format!("BackendPolicy {namespace}/{name} is not accepted, so connections to Service {key} fail; see its status");
-        Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message)
+        Problem::new(Reason::NoValidCACertificate, message)
     });
     let tls = BackendTls {
         server_name,
@@ -94,7 +94,7 @@ pub(crate) fn installation_problem(
     level_problem(view, policy.settings.level()).or_else(|| {
         (policy.tls.is_some() && !settings.unverified_tls).then(|| {
             let message = "TLS without verification is disabled, so connections fail; use a BackendTLSPolicy, or ask an administrator to set the value operator.unverifiedTLS of the chart";
-            Problem::new(reasons::INVALID, message).at("spec.tls")
+            Problem::new(Reason::Invalid, message).at("spec.tls")
         })
     })
 }

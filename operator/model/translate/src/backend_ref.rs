@@ -1,6 +1,6 @@
 //! Resolves a backendRef to a port of a Service.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{BackendKey, CertificateKey, Kind, PortKey, RouteKind, Transport};
 use api_snapshot::config::BackendTarget;
 use operator_index::{Index, ServiceKey};
@@ -64,7 +64,7 @@ pub(crate) fn resolve(
     backend: &BackendRef,
 ) -> Result<BackendTarget, Unresolved> {
     if let Some(message) = wrong_group(&backend.kind, &[Kind::Service, Kind::XBackend]) {
-        return Err(Problem::new(reasons::INVALID_KIND, message).into());
+        return Err(Problem::new(Reason::InvalidKind, message).into());
     }
     let is_xbackend = backend.kind == Kind::XBackend;
     if backend.kind != Kind::Service && !is_xbackend {
@@ -73,7 +73,7 @@ pub(crate) fn resolve(
             backend.kind,
             backend.kind.group()
         );
-        return Err(Problem::new(reasons::INVALID_KIND, message).into());
+        return Err(Problem::new(Reason::InvalidKind, message).into());
     }
     let namespace = backend.namespace.as_deref().unwrap_or(from.namespace);
     if is_xbackend {
@@ -85,13 +85,13 @@ pub(crate) fn resolve(
         name: &backend.name,
     };
     resolve_ref(from, to, from.grants(view, namespace))
-        .map_err(|error| Problem::new(reasons::REF_NOT_PERMITTED, error.to_string()))?;
+        .map_err(|error| Problem::new(Reason::RefNotPermitted, error.to_string()))?;
 
-    let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);
+    let missing = |message: String| Problem::new(Reason::BackendNotFound, message);
     let key = ServiceKey::new(namespace, &backend.name);
     let service = view
         .service(&key)
-        .ok_or_else(|| missing_object(view, reasons::BACKEND_NOT_FOUND, &key.object()))?;
+        .ok_or_else(|| missing_object(view, Reason::BackendNotFound, &key.object()))?;
     check_service(service, settings)
         .map_err(|problem| problem.within(format_args!("Service {key}")))?;
     let port = backend
@@ -141,16 +141,16 @@ fn resolve_xbackend(
         .is_some_and(|other| other != namespace)
     {
         return Err(Problem::new(
-            reasons::REF_NOT_PERMITTED,
+            Reason::RefNotPermitted,
             format!("an XBackend of another namespace cannot be used; create one in {namespace}"),
         )
         .into());
     }
     let key = Kind::XBackend.object(namespace, &reference.name);
-    let missing = |message: String| Problem::new(reasons::BACKEND_NOT_FOUND, message);
+    let missing = |message: String| Problem::new(Reason::BackendNotFound, message);
     let backend = view
         .xbackend(&key)
-        .ok_or_else(|| missing_object(view, reasons::BACKEND_NOT_FOUND, &key))?;
+        .ok_or_else(|| missing_object(view, Reason::BackendNotFound, &key))?;
     let port = PortKey {
         port: reference.port.unwrap_or(backend.port),
         transport: transport(kind),

@@ -1,6 +1,6 @@
 //! Translates a GatewayClass. It only has a status, and only if it names this controller.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::kind::Presence;
 use api::{Kind, POOL_GROUP, PoolKey};
 use operator_index::Index;
@@ -31,7 +31,7 @@ pub(crate) fn translate_class(
         (None, None) => return None,
         (_, Some(rejected)) => Condition::no(
             types::ACCEPTED,
-            reasons::INVALID,
+            Reason::Invalid,
             rejected.message(),
             rejected.generation,
         ),
@@ -44,7 +44,7 @@ pub(crate) fn translate_class(
             ),
             None => Condition::yes(
                 types::ACCEPTED,
-                reasons::ACCEPTED,
+                Reason::Accepted,
                 match &settings.pool {
                     Some(pool) => format!("served by Shardway, ShardPool {pool}"),
                     None => "served by Shardway".to_owned(),
@@ -98,7 +98,7 @@ pub(crate) fn parameters_problem(
         }
     };
     let message = format!("{text}. Gateways of this class use default parameters");
-    Some(Problem::new(reasons::INVALID_PARAMETERS, message).at("spec.parametersRef"))
+    Some(Problem::new(Reason::InvalidParameters, message).at("spec.parametersRef"))
 }
 
 /// Minor versions of Gateway API v1 whose CRDs are tested.
@@ -116,7 +116,7 @@ fn supported_version(view: &Index, generation: i64) -> Condition {
     let yes = |text: String| {
         Condition::yes(
             types::SUPPORTED_VERSION,
-            reasons::SUPPORTED_VERSION,
+            Reason::SupportedVersion,
             text,
             generation,
         )
@@ -152,7 +152,7 @@ fn supported_version(view: &Index, generation: i64) -> Condition {
     }
     Condition::no(
         types::SUPPORTED_VERSION,
-        reasons::UNSUPPORTED_VERSION,
+        Reason::UnsupportedVersion,
         format!(
             "some CRDs have versions that are not tested: {}; install Gateway API v1.{} or v1.{}. Fields that these versions have in common are served{missing}",
             untested.join(", "),
@@ -167,7 +167,7 @@ impl ClassStatus {
     /// The status of a class whose translation panicked.
     pub(crate) fn quarantined(view: &Index, name: &str, message: String) -> Self {
         let generation = view.class(name).map_or(0, |class| class.meta.generation);
-        let accepted = Condition::no(types::ACCEPTED, reasons::QUARANTINED, message, generation);
+        let accepted = Condition::no(types::ACCEPTED, Reason::Quarantined, message, generation);
         Self {
             conditions: vec![accepted],
             supported_features: Vec::new(),

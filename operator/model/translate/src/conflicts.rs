@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{ListenerOwner, PortKey};
 
 use crate::listener::ValidatedListener;
@@ -89,7 +89,7 @@ fn with_older(listener: &ValidatedListener<'_>, siblings: &mut Siblings<'_>) -> 
             spec.port
         );
         return Some(Conflict {
-            problem: Problem::new(reasons::PROTOCOL_CONFLICT, message),
+            problem: Problem::new(Reason::ProtocolConflict, message),
             is_lost: is_taken || hostname.is_none(),
         });
     }
@@ -100,7 +100,7 @@ fn with_older(listener: &ValidatedListener<'_>, siblings: &mut Siblings<'_>) -> 
             spec.port
         );
         Conflict {
-            problem: Problem::new(reasons::HOSTNAME_CONFLICT, message),
+            problem: Problem::new(Reason::HostnameConflict, message),
             is_lost: true,
         }
     })
@@ -124,7 +124,7 @@ fn within_object(
             "listener {} uses port {} with protocol {}",
             other.name, other.port, other.protocol
         );
-        return Some(Problem::new(reasons::PROTOCOL_CONFLICT, message));
+        return Some(Problem::new(Reason::ProtocolConflict, message));
     }
     // TCP listeners have no hostname.
     let (other, _) = others().find(|(other, _)| other.hostname == this.hostname)?;
@@ -133,7 +133,7 @@ fn within_object(
         "listener {} also uses port {} with hostname {hostname}",
         other.name, other.port
     );
-    Some(Problem::new(reasons::HOSTNAME_CONFLICT, message))
+    Some(Problem::new(Reason::HostnameConflict, message))
 }
 
 /// Counts the ports that one object adds to its Gateway.
@@ -166,7 +166,7 @@ impl<'a> PortCount<'a> {
                 let message = format!(
                     "a Gateway and its ListenerSets can have at most {PORTS_MAX} different ports together, and the ListenerSets of another namespace at most half of the remaining ones; use several Gateways"
                 );
-                return Some(Problem::new(reasons::TOO_MANY_LISTENERS, message));
+                return Some(Problem::new(Reason::TooManyListeners, message));
             }
             self.added.insert(port);
         }

@@ -8,7 +8,7 @@ mod mirror;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::path::normalise;
 use api_snapshot::config::{Filter, PathChange, Redirect, Rewrite};
 use operator_objects::spec::{HttpFilter, HttpMatch, PathMatchType, PathModifier, RequestRedirect};
@@ -81,7 +81,7 @@ fn check_rewrite_order(filters: &[Filter], at: &str) -> Result<(), Problem> {
         )
     }) {
         return Err(Problem::new(
-            reasons::INCOMPATIBLE_FILTERS,
+            Reason::IncompatibleFilters,
             "RequestRedirect, and URLRewrite with a path, cannot follow a pathRewrite; keep one of them",
         ).at(at));
     }
@@ -98,7 +98,7 @@ fn check_combination(list: &[HttpFilter], at: &str) -> Result<(), Problem> {
         *seen.entry(type_name(filter)).or_default() += 1;
     }
     let incompatible =
-        |message: String| Err(Problem::new(reasons::INCOMPATIBLE_FILTERS, message).at(at));
+        |message: String| Err(Problem::new(Reason::IncompatibleFilters, message).at(at));
     if seen.contains_key("RequestRedirect") && seen.contains_key("URLRewrite") {
         return incompatible(
             "RequestRedirect and URLRewrite cannot be combined; keep one of them".into(),

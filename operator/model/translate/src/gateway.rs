@@ -11,7 +11,7 @@ mod listener_set;
 mod listeners;
 mod telemetry;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{CertificateKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey};
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::tenancy::Sharing;
@@ -121,7 +121,7 @@ pub(crate) fn translate_gateway(
         let rejected = rejected?;
         let accepted = Condition::no(
             types::ACCEPTED,
-            reasons::INVALID,
+            Reason::Invalid,
             rejected.message(),
             rejected.generation,
         );
@@ -192,7 +192,7 @@ fn set_superseded(
         condition.observed_generation = rejected.generation;
     }
     let message = format!("{}; the last valid version is served", rejected.message());
-    let (reason, generation) = (reasons::INVALID, rejected.generation);
+    let (reason, generation) = (Reason::Invalid, rejected.generation);
     let accepted = Condition::no(types::ACCEPTED, reason, message, generation);
     conditions.retain(|condition| condition.type_ != types::ACCEPTED);
     conditions.insert(0, accepted);
@@ -221,7 +221,7 @@ impl GatewayOutput {
         let generation = gateway.map_or(0, |gateway| gateway.meta.generation);
         let mut output = Self::without_entries(Condition::no(
             types::ACCEPTED,
-            reasons::QUARANTINED,
+            Reason::Quarantined,
             message,
             generation,
         ));

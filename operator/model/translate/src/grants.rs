@@ -1,6 +1,6 @@
 //! Checks references to other namespaces. This is the only place that reads ReferenceGrants.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{BackendKey, CertificateKey, GatewayKey, Kind, ListenerOwner, ObjectKey};
 use operator_index::Index;
 use operator_objects::spec::{GroupKind, Meta, ObjectRef, ReferenceGrant};
@@ -124,7 +124,7 @@ pub(crate) fn resolve_secret(
     view: &Index,
     from: RefFrom<'_>,
     secret: &ObjectRef,
-    invalid_kind: &'static str,
+    invalid_kind: Reason,
 ) -> Result<CertificateKey, Problem> {
     if secret.kind != Kind::Secret {
         let message = wrong_kind(&secret.kind, &[Kind::Secret], "use a Secret");
@@ -137,7 +137,7 @@ pub(crate) fn resolve_secret(
         name: &secret.name,
     };
     resolve_ref(from, to, from.grants(view, namespace))
-        .map_err(|error| Problem::new(reasons::REF_NOT_PERMITTED, error.to_string()))?;
+        .map_err(|error| Problem::new(Reason::RefNotPermitted, error.to_string()))?;
     Ok(CertificateKey::new(namespace, &secret.name))
 }
 
@@ -193,7 +193,7 @@ pub(crate) fn absent(view: &Index, key: &ObjectKey) -> Option<ObjectKey> {
 }
 
 /// The problem of a reference to an object without a valid version.
-pub(crate) fn missing_object(view: &Index, reason: &'static str, key: &ObjectKey) -> Problem {
+pub(crate) fn missing_object(view: &Index, reason: Reason, key: &ObjectKey) -> Problem {
     let text = Kind::of(key).map(|kind| why_missing(view, kind, &key.namespace, &key.name));
     Problem::new(reason, text.unwrap_or_default()).lacking(absent(view, key))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, ObjectKey, PoolKey};
 use api_pool::ServiceSettings;
 use operator_index::Index;
@@ -42,7 +42,7 @@ pub(crate) fn infrastructure(
 ) -> Result<GatewayInfrastructure, Problem> {
     let parameters = match &gateway.parameters_ref {
         Some(of) => Some(parameters(view, gateway, of, settings).map_err(|text| {
-            Problem::new(reasons::INVALID_PARAMETERS, text).at("spec.infrastructure.parametersRef")
+            Problem::new(Reason::InvalidParameters, text).at("spec.infrastructure.parametersRef")
         })?),
         None => None,
     };
@@ -52,7 +52,7 @@ pub(crate) fn infrastructure(
         .find(|address| address.kind != "IPAddress");
     if let Some(address) = other {
         let message = format!("type {} is not supported; use IPAddress", address.kind);
-        return Err(Problem::new(reasons::UNSUPPORTED_ADDRESS, message).at("spec.addresses"));
+        return Err(Problem::new(Reason::UnsupportedAddress, message).at("spec.addresses"));
     }
     if settings.pool.is_none()
         && gateway
@@ -61,7 +61,7 @@ pub(crate) fn infrastructure(
             .any(|address| !address.routability.is_empty())
     {
         return Err(Problem::new(
-            reasons::UNSUPPORTED_ADDRESS,
+            Reason::UnsupportedAddress,
             "routability requires a cluster; remove it",
         )
         .at("spec.addresses"));
@@ -102,7 +102,7 @@ pub(crate) fn restrict(
     );
     Some(Condition::yes(
         types::SETTINGS_OMITTED,
-        reasons::NOT_ALLOWED,
+        Reason::NotAllowed,
         message,
         gateway.meta.generation,
     ))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{CertificateKey, Kind, ListenerKey, ListenerOwner};
 use api_snapshot::config::{ClientValidation, Filter, ListenerProtocol};
 use api_snapshot::facts::Certificate;
@@ -170,7 +170,7 @@ impl CertificateResolver<'_> {
                 }
                 _ => "protocol HTTPS requires at least one Secret",
             };
-            let problem = Problem::new(reasons::INVALID_CERTIFICATE_REF, message);
+            let problem = Problem::new(Reason::InvalidCertificateRef, message);
             listener.unresolved.push(problem.at("tls.certificateRefs"));
         }
         let mut over_limit = 0;
@@ -191,7 +191,7 @@ impl CertificateResolver<'_> {
                 "a Gateway or a ListenerSet can refer to at most {SECRETS_MAX} Secrets, so {over_limit} references are ignored; use several ListenerSets, or certificates with more names"
             );
             let problem =
-                Problem::new(reasons::INVALID_CERTIFICATE_REF, message).at("tls.certificateRefs");
+                Problem::new(Reason::InvalidCertificateRef, message).at("tls.certificateRefs");
             // First, because a condition lists only the first problems.
             listener.unresolved.insert(0, problem);
         }
@@ -211,19 +211,17 @@ impl CertificateResolver<'_> {
         secret: &ObjectRef,
         listener: &mut ValidatedListener<'_>,
     ) -> Result<(), Problem> {
-        let invalid = |message: String| Problem::new(reasons::INVALID_CERTIFICATE_REF, message);
+        let invalid = |message: String| Problem::new(Reason::InvalidCertificateRef, message);
         let from = listener
             .offer
             .map_or(listener.source.ref_from(), |offer| offer.from);
-        let reason = reasons::INVALID_CERTIFICATE_REF;
+        let reason = Reason::InvalidCertificateRef;
         let key = resolve_secret(self.view, from, secret, reason)?;
         self.secrets.insert(key.clone());
         let object = Kind::Secret.object(&key.namespace, &key.name);
         if self.view.is_unread(&object) {
             let message = format!("Secret {key} has not been read yet");
-            listener
-                .unread
-                .push(Problem::new(reasons::PENDING, message));
+            listener.unread.push(Problem::new(Reason::Pending, message));
             return Ok(());
         }
         listener.has_lost_secret |=
@@ -267,7 +265,7 @@ fn refused(listener: &Listener, protocol: Option<ListenerProtocol>) -> Option<Pr
             "protocol {} is not supported; use HTTP, HTTPS, TLS, TCP or UDP",
             listener.protocol
         );
-        return Some(Problem::new(reasons::UNSUPPORTED_PROTOCOL, message));
+        return Some(Problem::new(Reason::UnsupportedProtocol, message));
     };
     if !listener.filters.is_empty()
         && !matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
@@ -317,7 +315,7 @@ fn route_kinds(listener: &Listener) -> (Vec<Kind>, Option<Problem>) {
             unsupported.join(", "),
             listener.protocol,
         );
-        Problem::new(reasons::INVALID_ROUTE_KINDS, message).at("allowedRoutes.kinds")
+        Problem::new(Reason::InvalidRouteKinds, message).at("allowedRoutes.kinds")
     });
     (allowed, problem)
 }

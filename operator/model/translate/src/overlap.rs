@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use api::CertificateKey;
-use api::condition::reasons;
+use api::condition::Reason;
 use api_snapshot::config::{ListenerProtocol, PortProtocol};
 use api_snapshot::facts::Certificate;
 
@@ -90,13 +90,13 @@ pub(crate) fn overlaps(
         for (place, at) in group.iter().enumerate() {
             let kinds = [
                 (
-                    reasons::OVERLAPPING_CERTIFICATES,
+                    Reason::OverlappingCertificates,
                     "certificates",
                     &by_certificate[place],
                     foreign.by_certificate(members[place], certificates),
                 ),
                 (
-                    reasons::OVERLAPPING_HOSTNAMES,
+                    Reason::OverlappingHostnames,
                     "hostnames",
                     &by_hostname[place],
                     foreign.by_hostname(members[place]),

@@ -2,6 +2,7 @@
 //!
 //! A wildcard covers one label, so these members get the name `GATEWAY-HASH.DOMAIN`. Joined names would collide: `a-b` in `c`, and `a` in `b-c`.
 
+use api::condition::Reason;
 use api::{CertificateKey, GatewayKey, Kind};
 use operator_index::Index;
 use operator_objects::spec::{Gateway, Listener, ObjectRef, Protocol};
@@ -63,9 +64,10 @@ pub fn is_platform_certificate(view: &Index, member: &GatewayKey, secret: &Certi
     let offer =
         || Offer::of(view.gateway(&view.class(&view.gateway(member)?.class_name)?.front()?)?);
     offer().is_some_and(|Offer { from, secrets }| {
-        secrets
-            .iter()
-            .any(|offered| resolve_secret(view, from, offered, "").is_ok_and(|key| key == *secret))
+        secrets.iter().any(|offered| {
+            resolve_secret(view, from, offered, Reason::InvalidCertificateRef)
+                .is_ok_and(|key| key == *secret)
+        })
     })
 }
 

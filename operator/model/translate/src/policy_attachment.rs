@@ -10,7 +10,7 @@
 mod direct;
 mod fields;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::Level;
 use api_snapshot::config::TargetLevel;
@@ -118,7 +118,7 @@ pub(crate) fn affected(view: &Index, target: &ObjectKey, generation: i64) -> Vec
         (!keys.is_empty()).then(|| {
             Condition::yes(
                 type_,
-                reasons::AFFECTED,
+                Reason::Affected,
                 format!("targeted by {kind} {names}"),
                 generation,
             )
@@ -135,6 +135,6 @@ pub(crate) fn level_problem(view: &Index, needed: Level) -> Option<Problem> {
         let message = format!(
             "{subject} needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
         );
-        Problem::new(reasons::INVALID, message)
+        Problem::new(Reason::Invalid, message)
     })
 }

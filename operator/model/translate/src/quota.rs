@@ -9,7 +9,7 @@ mod listeners;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, RouteKey, TenantId, Timestamp,
 };
@@ -101,7 +101,7 @@ impl QuotaKind {
         let message = format!(
             "{tenant} already uses {used} of {max} {field}; delete one, or ask {contact} to raise spec.quota.{field} of the Tenant"
         );
-        Problem::new(reasons::QUOTA_EXCEEDED, message)
+        Problem::new(Reason::QuotaExceeded, message)
     }
 }
 

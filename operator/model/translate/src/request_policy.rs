@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Kind, Timestamp};
 use api_snapshot::Level;
 use api_snapshot::config::{BackendTarget, Merging, PolicyField, Strategy};
@@ -82,8 +82,7 @@ pub(crate) fn resolve(
         };
         let error = resolve_ref(from, to, from.grants(view, &object.namespace)).err()?;
         Some(
-            Problem::new(reasons::REF_NOT_PERMITTED, error.to_string())
-                .at("spec.basicAuth.secretRef"),
+            Problem::new(Reason::RefNotPermitted, error.to_string()).at("spec.basicAuth.secretRef"),
         )
     });
     if let Some(problem) = not_permitted {
@@ -130,14 +129,14 @@ fn parse(view: &Index, key: &PolicyDataKey) -> Parsed {
             bytes: api_snapshot::encode(&data).len(),
             data: Some(data),
             problem: mistake.map(|message| {
-                Problem::new(reasons::INVALID, message).lacking(absent(view, &key.object))
+                Problem::new(Reason::Invalid, message).lacking(absent(view, &key.object))
             }),
         },
         None => {
             let message = format!("{} has not been read yet", key.object);
             Parsed {
                 data: None,
-                problem: Some(Problem::new(reasons::PENDING, message)),
+                problem: Some(Problem::new(Reason::Pending, message)),
                 bytes: 0,
             }
         }
@@ -149,7 +148,7 @@ fn issuer_problem(settings: &Settings, fields: &[PolicyField]) -> Option<Problem
         .iter()
         .find(|field| field.calls_any_host() && !settings.external_issuers)?;
     let message = "calls to external issuers are disabled; add a backendRef, or ask an administrator to set the value operator.externalIssuers of the chart";
-    Some(Problem::new(reasons::INVALID, message).at(format_args!("spec.{}", field.name())))
+    Some(Problem::new(Reason::Invalid, message).at(format_args!("spec.{}", field.name())))
 }
 
 impl Content {

@@ -6,7 +6,7 @@ mod hosts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendKey, GatewayKey, ListenerKey, RouteKey, TrustBundleKey};
 use api_snapshot::config::GatewayEntry;
 use operator_index::{Index, Parent};
@@ -116,7 +116,7 @@ pub(crate) fn quarantined(context: RouteContext<'_>, key: &RouteKey, message: &s
     let refs = route.map_or(&[][..], |route| &route.parent_refs);
     let status = context.not_accepted(key, refs, |_| {
         let message = message.to_owned();
-        Condition::no(types::ACCEPTED, reasons::QUARANTINED, message, generation)
+        Condition::no(types::ACCEPTED, Reason::Quarantined, message, generation)
     });
     RouteOutput {
         status,
@@ -257,7 +257,7 @@ impl<'a> RouteContext<'a> {
             };
             Condition::no(
                 types::ACCEPTED,
-                reasons::UNSUPPORTED_VALUE,
+                Reason::UnsupportedValue,
                 message,
                 rejected.generation,
             )

@@ -12,7 +12,7 @@ mod widen;
 
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{BackendKey, TrustBundleKey};
 use api_snapshot::config::{BackendTarget, GatewayEntry, WeightedBackend};
 use operator_objects::spec::{HttpBackendRef, HttpFilter, HttpMatch, RouteRules};
@@ -115,7 +115,7 @@ fn translate_each<R>(
 
 fn too_many() -> Problem {
     Problem::new(
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         "a route can have at most 65,536 rules",
     )
     .at("spec.rules")
@@ -140,7 +140,7 @@ fn backends(
         let target = target(context, &backend.backend_ref, report);
         let at = format!("{at}.filters");
         let filters = if backend.filters.iter().any(HttpFilter::can_refuse) {
-            unresolved.push(Problem::new(reasons::INVALID_FILTER, "ExternalAuth and ExtensionRef are not supported on a backendRef, so its requests get status 500; move them to the rule").at(&at));
+            unresolved.push(Problem::new(Reason::InvalidFilter, "ExternalAuth and ExtensionRef are not supported on a backendRef, so its requests get status 500; move them to the rule").at(&at));
             Ok(vec![FAILING_FILTER])
         } else {
             reject_cors(&backend.filters, &at)

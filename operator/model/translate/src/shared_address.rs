@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, ListenerOwner, Timestamp};
 use api_snapshot::tenancy::Sharing;
 use operator_index::{Index, Parent, suffixes};
@@ -51,7 +51,7 @@ impl<'v> Front<'v> {
     ) -> Result<Self, Problem> {
         let invalid = |text: &str| {
             Problem::new(
-                reasons::INVALID_PARAMETERS,
+                Reason::InvalidParameters,
                 format!("Gateway {key}, which provides the shared address, {text}"),
             )
         };
@@ -159,7 +159,7 @@ impl<'v> Front<'v> {
         };
         let Some(own) = protocols(listener) else {
             let message = "a shared address needs a hostname in each connection; use HTTP, HTTPS or TLS, or a class with an address for each Gateway";
-            return Err(Problem::new(reasons::UNSUPPORTED_PROTOCOL, message));
+            return Err(Problem::new(Reason::UnsupportedProtocol, message));
         };
         let ports = self
             .gateway
@@ -175,7 +175,7 @@ impl<'v> Front<'v> {
             .map(|(port, protocols)| format!("{port} ({protocols})"))
             .collect();
         Err(Problem::new(
-            reasons::PORT_UNAVAILABLE,
+            Reason::PortUnavailable,
             format!(
                 "the shared address has only these ports: {}",
                 ports.join(", ")
@@ -312,7 +312,7 @@ impl Claims {
         let message = format!(
             "an older Gateway has hostname {hostname} on port {port} of the shared address; remove one of the two listeners"
         );
-        Err(Problem::new(reasons::HOSTNAME_CONFLICT, message))
+        Err(Problem::new(Reason::HostnameConflict, message))
     }
 
     /// Replaces the claims of a part of a member. Returns the parts of other members that may gain or lose one.

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendTlsPolicyKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PortKey};
 use operator_objects::spec::ParentRef;
 use serde::Serialize;
@@ -30,8 +30,8 @@ pub struct Condition {
     pub type_: &'static str,
     /// Status.
     pub status: ConditionStatus,
-    /// One of [`api::condition::reasons`].
-    pub reason: &'static str,
+    /// Why it has this status.
+    pub reason: Reason,
     /// The object, the field and the fix, for users. At most [`MESSAGE_CHARS_MAX`] characters.
     pub message: Cow<'static, str>,
     /// The `metadata.generation` for which the condition was set.
@@ -50,7 +50,7 @@ impl Condition {
     /// A condition with status True.
     pub fn yes(
         type_: &'static str,
-        reason: &'static str,
+        reason: Reason,
         message: impl Into<Cow<'static, str>>,
         generation: i64,
     ) -> Self {
@@ -61,7 +61,7 @@ impl Condition {
     /// A condition with status False.
     pub fn no(
         type_: &'static str,
-        reason: &'static str,
+        reason: Reason,
         message: impl Into<Cow<'static, str>>,
         generation: i64,
     ) -> Self {
@@ -109,7 +109,7 @@ impl Condition {
     ) -> Self {
         match problem {
             Some(problem) => Self::problem(types::ACCEPTED, &problem, generation),
-            None => Self::yes(types::ACCEPTED, reasons::ACCEPTED, message, generation),
+            None => Self::yes(types::ACCEPTED, Reason::Accepted, message, generation),
         }
     }
 
@@ -124,7 +124,7 @@ impl Condition {
         );
         Self::yes(
             types::RESOLVED_REFS,
-            reasons::RESOLVED_REFS,
+            Reason::ResolvedRefs,
             message,
             generation,
         )
@@ -134,7 +134,7 @@ impl Condition {
     pub(crate) fn all_refs_resolved(generation: i64) -> Self {
         Self::yes(
             types::RESOLVED_REFS,
-            reasons::RESOLVED_REFS,
+            Reason::ResolvedRefs,
             "all references are resolved",
             generation,
         )
@@ -143,7 +143,7 @@ impl Condition {
     fn new(
         type_: &'static str,
         status: ConditionStatus,
-        reason: &'static str,
+        reason: Reason,
         mut message: Cow<'static, str>,
         observed_generation: i64,
     ) -> Self {

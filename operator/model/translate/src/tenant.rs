@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use api::TenantId;
-use api::condition::reasons;
+use api::condition::Reason;
 use api_pool::{AllowedService, BudgetSpec, Counts, DEFAULT_TENANT, TenantSpec, TierSpec};
 use api_snapshot::slo::Sli;
 use api_snapshot::tenancy::{Budget, DEFAULT_WEIGHT, Tier};
@@ -159,7 +159,7 @@ impl HostnameUser<'_> {
     pub(crate) fn refusal(self, view: &Index, text: &str) -> Problem {
         let contact = TenantSettings::of(view, &view.tenant_of(self.namespace)).contact();
         Problem::new(
-            reasons::HOSTNAME_NOT_OWNED,
+            Reason::HostnameNotOwned,
             format!("{text}, or ask {contact}"),
         )
     }

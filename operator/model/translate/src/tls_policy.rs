@@ -1,7 +1,7 @@
 //! BackendTLSPolicies: which one applies to a port of a Service, and their statuses.
 
 use api::Kind;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::config::{BackendTls, CertificateName, Trust};
 use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{BackendTlsPolicy, Object, SubjectAltName, TlsValidation};
@@ -32,7 +32,7 @@ pub(crate) fn backend_tls(
     let trust = trust_of(view, policy);
     let problem = invalid_trust(&policy.validation, &trust).map(|_| {
         let message = format!("BackendTLSPolicy {} trusts no certificate authority, so connections to Service {service} fail; see its status", policy.key());
-        Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message)
+        Problem::new(Reason::NoValidCACertificate, message)
     });
     Some((tls_settings(&policy.validation, trust), problem))
 }
@@ -62,7 +62,7 @@ fn trust_of(view: &Index, policy: &BackendTlsPolicy) -> ResolvedTrust {
         from,
         &policy.validation.ca_refs,
         at,
-        reasons::INVALID_KIND,
+        Reason::InvalidKind,
     )
 }
 
@@ -101,7 +101,7 @@ fn accepted(view: &Index, policy: &BackendTlsPolicy, trust: &ResolvedTrust) -> C
         let options = policy.options.join(", ");
         message.push_str(&format!("; not supported and ignored: options {options}"));
     }
-    Condition::yes(types::ACCEPTED, reasons::ACCEPTED, message, generation)
+    Condition::yes(types::ACCEPTED, Reason::Accepted, message, generation)
 }
 
 /// Why no certificate of a backend can be valid.
@@ -110,14 +110,14 @@ pub(crate) fn invalid_trust(validation: &TlsValidation, trust: &ResolvedTrust) -
         Some(name) if name == SYSTEM => None,
         Some(name) => {
             let message = format!("{name} is not supported; use {SYSTEM}");
-            Some(Problem::new(reasons::INVALID, message).at("validation.wellKnownCACertificates"))
+            Some(Problem::new(Reason::Invalid, message).at("validation.wellKnownCACertificates"))
         }
         None if trust.can_trust => None,
         None => {
             let problems = join_problems(&trust.problems);
             let message =
                 format!("no certificate authority is trusted, so requests fail: {problems}");
-            Some(Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message))
+            Some(Problem::new(Reason::NoValidCACertificate, message))
         }
     }
 }

@@ -1,6 +1,6 @@
 //! References to certificates of certificate authorities.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{CertificateKey, Kind, TrustBundleKey, TrustBundleKind};
 use api_snapshot::Level;
 use api_snapshot::facts::TrustBundle;
@@ -34,7 +34,7 @@ pub(crate) fn resolve_trust(
     from: RefFrom<'_>,
     refs: &[ObjectRef],
     at: &str,
-    invalid_kind: &'static str,
+    invalid_kind: Reason,
 ) -> ResolvedTrust {
     let mut resolved = ResolvedTrust::default();
     for (index, of) in refs.iter().enumerate() {
@@ -59,18 +59,18 @@ pub(crate) fn resolve_trust(
             name: &key.name,
         };
         if let Err(error) = resolve_ref(from, to, from.grants(view, &key.namespace)) {
-            let problem = Problem::new(reasons::REF_NOT_PERMITTED, error.to_string());
+            let problem = Problem::new(Reason::RefNotPermitted, error.to_string());
             resolved.problems.push(problem.at(at));
             continue;
         }
         if view.is_unread(&object) {
             let message = format!("{key} has not been read yet");
-            let problem = Problem::new(reasons::PENDING, message);
+            let problem = Problem::new(Reason::Pending, message);
             resolved.unread.push(problem);
             resolved.can_trust = true;
         } else {
             let problem = |message: String| {
-                Problem::new(reasons::INVALID_CA_CERTIFICATE_REF, message)
+                Problem::new(Reason::InvalidCACertificateRef, message)
                     .at(at)
                     .lacking(crate::grants::absent(view, &object))
             };

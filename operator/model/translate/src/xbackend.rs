@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendKey, CertificateKey, Kind};
 use api_snapshot::config::{BackendTarget, Trust};
 use operator_index::{Index, ServiceKey};
@@ -55,7 +55,7 @@ pub(crate) fn conditions(view: &Index, settings: &Settings, backend: &XBackend) 
             "Service {}, which selects the pods, is not written yet; if this does not change, check the ResourceQuotas of the namespace",
             backend.service.meta.name
         );
-        Condition::no(types::RESOLVED_REFS, reasons::PENDING, message, generation)
+        Condition::no(types::RESOLVED_REFS, Reason::Pending, message, generation)
     } else if let Some(Err(problem)) =
         client_secret(view, backend).map(|secret| check_secret(view, secret?))
     {
@@ -111,7 +111,7 @@ pub(crate) fn client_secret(
         view,
         ref_from(backend),
         backend.client_certificate.as_ref()?,
-        reasons::INVALID_CLIENT_CERTIFICATE_REF,
+        Reason::InvalidClientCertificateRef,
     ))
 }
 
@@ -123,10 +123,7 @@ fn check_secret(view: &Index, key: CertificateKey) -> Result<CertificateKey, Pro
         Some(_) => format!("the type of Secret {key} must be {TLS_SECRET}"),
         None => why_missing(view, Kind::Secret, &key.namespace, &key.name),
     };
-    Err(Problem::new(
-        reasons::INVALID_CLIENT_CERTIFICATE_REF,
-        message,
-    ))
+    Err(Problem::new(Reason::InvalidClientCertificateRef, message))
 }
 
 fn trust(view: &Index, backend: &XBackend) -> ResolvedTrust {
@@ -136,7 +133,7 @@ fn trust(view: &Index, backend: &XBackend) -> ResolvedTrust {
         ref_from(backend),
         refs,
         "spec.tls.validation",
-        reasons::INVALID_KIND,
+        Reason::InvalidKind,
     )
 }
 

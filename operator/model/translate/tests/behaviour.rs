@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::common;
 use crate::common::fixture::*;
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendKey, CertificateKey, ObjectKey, RouteKey, Timestamp};
 use api_snapshot::facts::BackendProtocol;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
@@ -26,26 +26,26 @@ fn listeners_with_equal_port_protocol_and_hostname_conflict() {
         check(
             &fixture.listener(name, types::CONFLICTED).unwrap(),
             ConditionStatus::True,
-            reasons::HOSTNAME_CONFLICT,
+            Reason::HostnameConflict,
             1,
         );
         check(
             &fixture.listener(name, types::ACCEPTED).unwrap(),
             ConditionStatus::False,
-            reasons::HOSTNAME_CONFLICT,
+            Reason::HostnameConflict,
             1,
         );
     }
     check(
         &fixture.listener("three", types::CONFLICTED).unwrap(),
         ConditionStatus::False,
-        reasons::NO_CONFLICTS,
+        Reason::NoConflicts,
         1,
     );
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::True,
-        reasons::LISTENERS_NOT_VALID,
+        Reason::ListenersNotValid,
         1,
     );
     let listeners = fixture.translation.listeners(&web());
@@ -75,7 +75,7 @@ fn a_listener_with_invalid_tls_fields_is_not_accepted() {
         check(
             &fixture.listener(name, types::ACCEPTED).unwrap(),
             ConditionStatus::False,
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
             1,
         );
     }
@@ -83,7 +83,7 @@ fn a_listener_with_invalid_tls_fields_is_not_accepted() {
     check(
         &resolved,
         ConditionStatus::False,
-        reasons::INVALID_CERTIFICATE_REF,
+        Reason::InvalidCertificateRef,
         1,
     );
     assert_eq!(fixture.entries(), [GatewayEntryKey::Gateway]);
@@ -102,7 +102,7 @@ fn a_tcp_listener_with_filters_is_not_accepted() {
     check(
         &fixture.listener("http", types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         1,
     );
 }
@@ -118,7 +118,7 @@ fn a_certificate_for_another_host_is_served_and_reported() {
     check(
         &degraded,
         ConditionStatus::True,
-        reasons::CERTIFICATE_NAME_MISMATCH,
+        Reason::CertificateNameMismatch,
         1,
     );
     assert!(
@@ -173,12 +173,12 @@ fn an_expired_certificate_is_served_and_reported() {
         BTreeSet::from([key("Gateway", "a", "web")])
     );
     let resolved = fixture.listener("tls", types::RESOLVED_REFS).unwrap();
-    check(&resolved, ConditionStatus::True, reasons::RESOLVED_REFS, 1);
+    check(&resolved, ConditionStatus::True, Reason::ResolvedRefs, 1);
     let degraded = fixture.listener("tls", types::DEGRADED).unwrap();
     check(
         &degraded,
         ConditionStatus::True,
-        reasons::CERTIFICATE_EXPIRED,
+        Reason::CertificateExpired,
         1,
     );
     assert!(
@@ -215,22 +215,22 @@ fn a_rule_with_incompatible_filters_is_dropped() {
                 HttpFilter::RequestRedirect(redirect()),
                 HttpFilter::UrlRewrite(rewrite()),
             ],
-            reasons::INCOMPATIBLE_FILTERS,
+            Reason::IncompatibleFilters,
         ),
-        (vec![modifier(), modifier()], reasons::INCOMPATIBLE_FILTERS),
+        (vec![modifier(), modifier()], Reason::IncompatibleFilters),
         (
             vec![HttpFilter::RequestRedirect(RequestRedirect {
                 status_code: 300,
                 ..redirect()
             })],
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
         ),
         (
             vec![HttpFilter::RequestRedirect(RequestRedirect {
                 scheme: Some("ftp".into()),
                 ..redirect()
             })],
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
         ),
         (
             vec![HttpFilter::RequestMirror(RequestMirror {
@@ -238,7 +238,7 @@ fn a_rule_with_incompatible_filters_is_dropped() {
                 numerator: 3,
                 denominator: 2,
             })],
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
         ),
     ];
     for (filters, reason) in cases {
@@ -341,14 +341,14 @@ fn rules_that_the_schema_would_reject_are_dropped() {
         check(
             &fixture.route("app", types::ACCEPTED).unwrap(),
             ConditionStatus::True,
-            reasons::ACCEPTED,
+            Reason::Accepted,
             1,
         );
         let partially = fixture.route("app", types::PARTIALLY_INVALID).unwrap();
         check(
             &partially,
             ConditionStatus::True,
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
             1,
         );
         assert!(
@@ -375,7 +375,7 @@ fn a_route_without_rules_is_accepted_and_serves_nothing() {
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     assert_eq!(fixture.entries().len(), 2);
@@ -437,7 +437,7 @@ fn a_fact_is_removed_when_a_revoked_grant_ends_the_last_reference() {
     check(
         &fixture.route("app", types::RESOLVED_REFS).unwrap(),
         ConditionStatus::False,
-        reasons::REF_NOT_PERMITTED,
+        Reason::RefNotPermitted,
         1,
     );
 }

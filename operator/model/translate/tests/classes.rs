@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::common::fixture::{Fixture, check, web};
 use crate::common::{class, meta};
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, PoolKey};
 use operator_objects::manifest::{Document, Provenance};
 use operator_objects::spec::*;
@@ -87,7 +87,7 @@ fn parameters_must_refer_to_the_pool_of_the_installation() {
     check(
         &of_class(&fixture, types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     for (parameters, message) in [
@@ -110,7 +110,7 @@ fn parameters_must_refer_to_the_pool_of_the_installation() {
         check(
             &accepted,
             ConditionStatus::False,
-            reasons::INVALID_PARAMETERS,
+            Reason::InvalidParameters,
             1,
         );
         assert!(accepted.message.contains(message), "{}", accepted.message);
@@ -134,7 +134,7 @@ fn a_class_is_valid_as_long_as_its_pool_exists() {
     check(
         &of_class(&fixture, types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     assert!(
@@ -149,7 +149,7 @@ fn a_class_is_valid_as_long_as_its_pool_exists() {
     check(
         &of_class(&fixture, types::ACCEPTED),
         ConditionStatus::False,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         1,
     );
     assert!(
@@ -201,12 +201,7 @@ fn features_follow_the_installed_crds() {
             assert!(found.contains(&name), "{set}: {name}");
         }
         let version = of_class(&fixture, types::SUPPORTED_VERSION);
-        check(
-            &version,
-            ConditionStatus::True,
-            reasons::SUPPORTED_VERSION,
-            1,
-        );
+        check(&version, ConditionStatus::True, Reason::SupportedVersion, 1);
         let (release, channel) = set.split_once('-').unwrap();
         assert_eq!(
             version.message,
@@ -265,7 +260,7 @@ fn untested_versions_of_crds_are_reported_and_served() {
     check(
         &version,
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VERSION,
+        Reason::UnsupportedVersion,
         1,
     );
     assert!(
@@ -276,7 +271,7 @@ fn untested_versions_of_crds_are_reported_and_served() {
     check(
         &of_class(&fixture, types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     let upgraded = crds("v1.6.3-standard")
@@ -287,7 +282,7 @@ fn untested_versions_of_crds_are_reported_and_served() {
     check(
         &of_class(&fixture, types::SUPPORTED_VERSION),
         ConditionStatus::True,
-        reasons::SUPPORTED_VERSION,
+        Reason::SupportedVersion,
         1,
     );
 }
@@ -307,7 +302,7 @@ fn outside_a_cluster_parameters_are_rejected_and_features_follow_our_own_schemas
     check(
         &accepted,
         ConditionStatus::False,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         1,
     );
     assert!(accepted.message.contains("; remove it"));

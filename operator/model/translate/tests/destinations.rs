@@ -2,7 +2,7 @@
 
 use crate::common::fixture::{Fixture, check};
 use crate::common::{service, slice};
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendKey, MANAGED_BY_LABEL};
 use operator_objects::spec::{Object, Service};
 use operator_translate::status::ConditionStatus;
@@ -33,7 +33,7 @@ fn check_refused(fixture: &Fixture, says: &str) {
     check(
         &condition,
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         1,
     );
     assert!(condition.message.contains(says), "{}", condition.message);

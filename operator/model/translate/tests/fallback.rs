@@ -3,7 +3,7 @@
 use crate::common;
 use crate::common::fixture::*;
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::GatewayEntry;
 use api_snapshot::config::PathMatch;
 use operator_objects::spec::*;
@@ -64,12 +64,12 @@ fn the_fallback_is_served_if_clients_would_lose_a_rule() {
     assert_eq!(fixture.entries(), before);
     assert_eq!(served(&fixture), ["/a", "/b"]);
     let accepted = fixture.route("app", types::ACCEPTED).unwrap();
-    check(&accepted, ConditionStatus::True, reasons::ACCEPTED, 1);
+    check(&accepted, ConditionStatus::True, Reason::Accepted, 1);
     let partially = fixture.route("app", types::PARTIALLY_INVALID).unwrap();
     check(
         &partially,
         ConditionStatus::True,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         2,
     );
     assert!(

@@ -2,7 +2,7 @@
 
 use crate::common::fixture::{Fixture, check, web};
 use crate::common::{class, gateway, listener, meta};
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{ObjectKey, PoolKey};
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
@@ -44,7 +44,7 @@ fn parameters(data: &[(&str, &str)]) -> Object {
 }
 
 /// Checks that the Gateway is not accepted for this reason, with a message that contains this text.
-fn check_refused(fixture: &Fixture, reason: &str, says: &str) {
+fn check_refused(fixture: &Fixture, reason: Reason, says: &str) {
     let accepted = fixture.gateway(types::ACCEPTED);
     check(&accepted, ConditionStatus::False, reason, 1);
     assert!(accepted.message.contains(says), "{}", accepted.message);
@@ -57,14 +57,14 @@ fn parameters_must_be_a_valid_config_map() {
     fixture.apply(Object::Gateway(with_parameters("invalid.io", "Invalid")));
     check_refused(
         &fixture,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         "kind Invalid of group \"invalid.io\" is not supported; refer to a ConfigMap",
     );
     assert!(fixture.translation.named_objects().is_empty());
     fixture.apply(Object::Gateway(with_parameters("", "ConfigMap")));
     check_refused(
         &fixture,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         "ConfigMap a/parameters does not exist; create it",
     );
     let wanted = ObjectKey::new("", "ConfigMap", "a", "parameters");
@@ -79,13 +79,13 @@ fn parameters_must_be_a_valid_config_map() {
         ),
     ] {
         fixture.apply(parameters(data));
-        check_refused(&fixture, reasons::INVALID_PARAMETERS, message);
+        check_refused(&fixture, Reason::InvalidParameters, message);
     }
     fixture.apply(parameters(&[("service", "type: ClusterIP")]));
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     let infrastructure = fixture.translation.infrastructure(&web()).unwrap();
@@ -115,7 +115,7 @@ fn parameters_override_those_of_the_pool() {
     fixture.apply(pool(json!({"type": "ClusterIP"})));
     check_refused(
         &fixture,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         "loadBalancerClass needs type LoadBalancer",
     );
 }
@@ -140,7 +140,7 @@ fn in_a_cluster_an_unsupported_address_refuses_a_gateway_but_its_listeners_stay(
     fixture.apply(with(vec![fake, usable.clone()]));
     check_refused(
         &fixture,
-        reasons::UNSUPPORTED_ADDRESS,
+        Reason::UnsupportedAddress,
         "type test/fake-invalid-type is not supported; use IPAddress",
     );
     assert_eq!(fixture.entries(), served);
@@ -148,7 +148,7 @@ fn in_a_cluster_an_unsupported_address_refuses_a_gateway_but_its_listeners_stay(
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     let infrastructure = fixture.translation.infrastructure(&web()).unwrap();

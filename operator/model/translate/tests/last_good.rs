@@ -2,7 +2,7 @@
 
 use crate::common::fixture::*;
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, ObjectKey, RouteKey};
 use api_snapshot::GatewayEntryKey;
 use operator_objects::spec::*;
@@ -22,7 +22,7 @@ fn the_last_valid_version_of_a_rejected_route_is_served() {
     check(
         &accepted,
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         7,
     );
     assert!(
@@ -41,7 +41,7 @@ fn the_last_valid_version_of_a_rejected_route_is_served() {
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     assert_eq!(fixture.attached(), 1);
@@ -59,7 +59,7 @@ fn a_rejected_route_without_a_valid_version_has_only_a_status() {
     check(
         &fixture.route("new", types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         7,
     );
     assert_eq!(
@@ -101,7 +101,7 @@ fn a_rejected_route_gets_its_status_when_its_gateway_appears_later() {
     check(
         &fixture.route("new", types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::UNSUPPORTED_VALUE,
+        Reason::UnsupportedValue,
         7,
     );
 }
@@ -117,19 +117,19 @@ fn the_last_valid_version_of_a_rejected_gateway_is_served() {
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::False,
-        reasons::INVALID,
+        Reason::Invalid,
         7,
     );
     check(
         &fixture.listener("http", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         7,
     );
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
 
@@ -139,7 +139,7 @@ fn the_last_valid_version_of_a_rejected_gateway_is_served() {
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::False,
-        reasons::INVALID,
+        Reason::Invalid,
         7,
     );
     assert!(fixture.entries().is_empty(), "there is no valid version");
@@ -163,7 +163,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
     check(
         &resolved(&fixture),
         ConditionStatus::True,
-        reasons::RESOLVED_REFS,
+        Reason::ResolvedRefs,
         1,
     );
 
@@ -186,7 +186,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
     check(
         &rejected,
         ConditionStatus::False,
-        reasons::INVALID_CERTIFICATE_REF,
+        Reason::InvalidCertificateRef,
         1,
     );
     assert_eq!(
@@ -196,7 +196,7 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
     check(
         &fixture.gateway(types::RESOLVED_REFS),
         ConditionStatus::False,
-        reasons::LISTENERS_NOT_RESOLVED,
+        Reason::ListenersNotResolved,
         1,
     );
 
@@ -204,13 +204,13 @@ fn the_last_valid_version_of_a_rejected_certificate_is_served() {
     check(
         &resolved(&fixture),
         ConditionStatus::True,
-        reasons::RESOLVED_REFS,
+        Reason::ResolvedRefs,
         1,
     );
     check(
         &fixture.gateway(types::RESOLVED_REFS),
         ConditionStatus::True,
-        reasons::RESOLVED_REFS,
+        Reason::ResolvedRefs,
         1,
     );
 }
@@ -224,7 +224,7 @@ fn gateways_of_a_rejected_class_are_served() {
     check(
         condition(&status.conditions, types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::INVALID,
+        Reason::Invalid,
         7,
     );
 }
@@ -252,13 +252,13 @@ fn a_panic_quarantines_one_route_until_the_route_changes() {
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::QUARANTINED,
+        Reason::Quarantined,
         2,
     );
     check(
         &fixture.route("other", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     assert_eq!(fixture.attached(), 1);
@@ -269,7 +269,7 @@ fn a_panic_quarantines_one_route_until_the_route_changes() {
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         3,
     );
     assert_eq!(fixture.attached(), 2);
@@ -293,13 +293,13 @@ fn a_panic_quarantines_one_gateway_until_the_gateway_changes() {
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::False,
-        reasons::QUARANTINED,
+        Reason::Quarantined,
         2,
     );
     check(
         &fixture.route("app", types::ACCEPTED).unwrap(),
         ConditionStatus::False,
-        reasons::QUARANTINED,
+        Reason::Quarantined,
         1,
     );
     assert_eq!(fixture.entries(), [GatewayEntryKey::Gateway]);
@@ -318,7 +318,7 @@ fn a_panic_quarantines_one_gateway_until_the_gateway_changes() {
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         3,
     );
     assert_eq!(fixture.entries().len(), 3);
@@ -342,7 +342,7 @@ fn the_status_of_a_route_contains_the_reason_why_its_service_is_rejected() {
     check(
         &resolved,
         ConditionStatus::False,
-        reasons::BACKEND_NOT_FOUND,
+        Reason::BackendNotFound,
         1,
     );
     let text =

@@ -1,7 +1,7 @@
 //! Limits on what one tenant can multiply.
 
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, RouteKey, Timestamp};
 use operator_index::{Dirty, Index};
 use operator_objects::spec::*;
@@ -22,13 +22,13 @@ fn served(translation: &Translation) -> Vec<String> {
     names
 }
 
-fn accepted(translation: &Translation, name: &str) -> String {
+fn accepted(translation: &Translation, name: &str) -> Reason {
     let status = translation
         .route_status(&RouteKey::http("a", name))
         .unwrap();
     let conditions = &status.parents[0].conditions;
     let accepted = conditions.iter().find(|of| of.type_ == types::ACCEPTED);
-    accepted.unwrap().reason.to_owned()
+    accepted.unwrap().reason
 }
 
 /// A class, a Gateway and a Service.
@@ -108,8 +108,8 @@ fn the_youngest_routes_of_a_namespace_beyond_its_limit_are_refused() {
     // It is older than `a`.
     let (served, routes, refused) = step(make("b", 3, 10));
     assert_eq!((served.as_str(), refused), ("bcd", 1));
-    assert_eq!(routes[3].as_deref(), Some(reasons::LIMIT_EXCEEDED));
-    assert_eq!(routes[0].as_deref(), Some(reasons::ACCEPTED));
+    assert_eq!(routes[3], Some(Reason::LimitExceeded));
+    assert_eq!(routes[0], Some(Reason::Accepted));
     // A smaller route makes room.
     assert_eq!(step(make("c", 2, 1)).0, "abcd");
     assert_eq!(step(make("c", 2, 10)).0, "bcd");
@@ -286,10 +286,10 @@ fn a_gateway_has_a_limited_number_of_ports_but_not_of_listeners() {
     // With port 80, one too many.
     let ports = (1000..1064).map(|port| listener(&port.to_string(), port, None));
     let (_, (of_set, of_listeners), served) = apply("ports", 1, ports.collect());
-    assert_eq!((of_set, served), (reasons::LISTENERS_NOT_VALID, (64, 0)));
+    assert_eq!((of_set, served), (Reason::ListenersNotValid, (64, 0)));
     assert_eq!(
         of_listeners[62..],
-        [reasons::ACCEPTED, reasons::TOO_MANY_LISTENERS]
+        [Reason::Accepted, Reason::TooManyListeners]
     );
     for set in 0..17 {
         let hosts = (0..64).map(|host| format!("h{host}.s{set}.test"));
@@ -297,7 +297,7 @@ fn a_gateway_has_a_limited_number_of_ports_but_not_of_listeners() {
         let (first, last, served) = apply(&format!("s{set}"), 2 + set, listeners.collect());
         assert_eq!(first.1, of_listeners, "older sets keep their listeners");
         if set == 16 {
-            assert_eq!((last.0, served), (reasons::ACCEPTED, (18 * 64, 0)));
+            assert_eq!((last.0, served), (Reason::Accepted, (18 * 64, 0)));
         }
     }
 }

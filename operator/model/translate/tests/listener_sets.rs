@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{ListenerSetKey, Timestamp};
 use operator_objects::spec::*;
 use operator_translate::Translation;
@@ -120,7 +120,7 @@ fn a_change_among_many_domains_translates_one_listener_set() {
     assert!(fixture.translation.take_named_objects_changed());
     assert_eq!(counts(&fixture), [1101, 1]);
     let bad = first_listener(&fixture, "b", "s8", types::RESOLVED_REFS);
-    assert_eq!(bad.reason, reasons::INVALID_CERTIFICATE_REF);
+    assert_eq!(bad.reason, Reason::InvalidCertificateRef);
     assert!(bad.message.contains("b/h8.test"), "{}", bad.message);
     assert_equals_full(&fixture);
 }
@@ -135,11 +135,11 @@ fn a_free_hostname_goes_to_the_oldest_listener_set_that_wants_it() {
     let reasons = |fixture: &Fixture| {
         ["s2", "s3"].map(|name| first_listener(fixture, "b", name, types::ACCEPTED).reason)
     };
-    assert_eq!(reasons(&fixture), [reasons::HOSTNAME_CONFLICT; 2]);
+    assert_eq!(reasons(&fixture), [Reason::HostnameConflict; 2]);
     fixture.event(Event::Delete(rival(1).key()));
     assert_eq!(
         reasons(&fixture),
-        [reasons::ACCEPTED, reasons::HOSTNAME_CONFLICT]
+        [Reason::Accepted, Reason::HostnameConflict]
     );
 }
 
@@ -157,9 +157,9 @@ fn a_free_port_goes_to_a_listener_set_that_waits() {
         fixture.apply(with_port(number));
     }
     let reason = |fixture: &Fixture| first_listener(fixture, "b", "s31", types::ACCEPTED).reason;
-    assert_eq!(reason(&fixture), reasons::TOO_MANY_LISTENERS);
+    assert_eq!(reason(&fixture), Reason::TooManyListeners);
     fixture.event(Event::Delete(with_port(0).key()));
-    assert_eq!(reason(&fixture), reasons::ACCEPTED);
+    assert_eq!(reason(&fixture), Reason::Accepted);
     assert_equals_full(&fixture);
 }
 
@@ -192,7 +192,7 @@ fn a_panic_quarantines_only_its_listener_set() {
     let status = fixture
         .translation
         .listener_set_status(&ListenerSetKey::new("b", "s1"));
-    assert_eq!(status.unwrap().conditions[0].reason, reasons::QUARANTINED);
+    assert_eq!(status.unwrap().conditions[0].reason, Reason::Quarantined);
     // The listener for all hosts must not get its requests.
     assert_eq!(counts(&fixture), [4, 1]);
     fixture.translation.panic_on(None);
@@ -218,6 +218,6 @@ fn among_listener_sets_of_one_age_the_text_of_namespace_and_name_decides() {
             types::ACCEPTED
         )
         .reason),
-        [reasons::ACCEPTED, reasons::HOSTNAME_CONFLICT]
+        [Reason::Accepted, Reason::HostnameConflict]
     );
 }

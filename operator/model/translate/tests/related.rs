@@ -2,7 +2,7 @@
 
 use crate::common::fixture::*;
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, Timestamp};
 use operator_objects::spec::*;
 use operator_translate::status::{gateway_object, is_true};
@@ -12,14 +12,14 @@ fn a_route_reports_that_its_policy_trusts_no_authority() {
     let mut fixture = Fixture::new();
     let reason = |fixture: &Fixture| fixture.route("app", types::RESOLVED_REFS).unwrap().reason;
     fixture.apply(tls_policy("tls", Kind::Secret));
-    assert_eq!(reason(&fixture), reasons::NO_VALID_CA_CERTIFICATE);
+    assert_eq!(reason(&fixture), Reason::NoValidCACertificate);
     let mut ca = secret("a", "ca", &["app.test"], false);
     ca.data.insert("ca.crt".into(), ca.data["tls.crt"].clone());
     let changes = fixture.apply(Object::Secret(ca));
-    assert_eq!(reason(&fixture), reasons::RESOLVED_REFS);
+    assert_eq!(reason(&fixture), Reason::ResolvedRefs);
     assert!(changes.gateways.is_empty(), "only a fact changes");
     fixture.event(Event::Delete(Kind::Secret.object("a", "ca")));
-    assert_eq!(reason(&fixture), reasons::NO_VALID_CA_CERTIFICATE);
+    assert_eq!(reason(&fixture), Reason::NoValidCACertificate);
 }
 
 #[test]

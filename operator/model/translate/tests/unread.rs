@@ -2,7 +2,7 @@
 
 use crate::common::fixture::*;
 use crate::common::*;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use operator_objects::spec::*;
 use operator_translate::status::ConditionStatus;
 
@@ -51,13 +51,13 @@ fn an_unread_object_is_neither_there_nor_missing() {
     check(
         &resolved(&fixture),
         ConditionStatus::False,
-        reasons::PENDING,
+        Reason::Pending,
         1,
     );
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::True,
-        reasons::ACCEPTED,
+        Reason::Accepted,
         1,
     );
     for name in fixture.translation.named_objects() {
@@ -66,13 +66,13 @@ fn an_unread_object_is_neither_there_nor_missing() {
     check(
         &resolved(&fixture),
         ConditionStatus::False,
-        reasons::INVALID_CERTIFICATE_REF,
+        Reason::InvalidCertificateRef,
         1,
     );
     check(
         &fixture.gateway(types::ACCEPTED),
         ConditionStatus::False,
-        reasons::INVALID_PARAMETERS,
+        Reason::InvalidParameters,
         1,
     );
 }

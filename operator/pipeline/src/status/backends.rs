@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{BackendKey, ENDPOINTS_ANNOTATION, GatewayKey, Kind, ObjectKey, RouteKey};
 use operator_planner::Planner;
 use operator_status::Statuses;
@@ -29,14 +29,12 @@ pub(super) fn degraded(
     route: &RouteKey,
     gateway: &GatewayKey,
     without_endpoints: Option<String>,
-) -> Option<(&'static str, String)> {
+) -> Option<(Reason, String)> {
     let of_spec = planner.translation().degraded(route, gateway);
     let of_spec = of_spec.map(|problem| (problem.reason, problem.to_string()));
     match (of_spec, without_endpoints) {
         (Some((reason, first)), Some(second)) => Some((reason, format!("{first}; {second}"))),
-        (of_spec, endpoints) => {
-            of_spec.or(endpoints.map(|message| (reasons::NO_ENDPOINTS, message)))
-        }
+        (of_spec, endpoints) => of_spec.or(endpoints.map(|message| (Reason::NoEndpoints, message))),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The statuses of Rollbacks, and of objects whose live version is not served.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_objects::spec::Ingress;
 use operator_objects::version::{Version, referent};
@@ -116,14 +116,14 @@ impl StatusProjector {
             )
         };
         if let Some(rejected) = index.rejected(key) {
-            return refusal(reasons::INVALID, &rejected.message(), rejected.generation);
+            return refusal(Reason::Invalid, &rejected.message(), rejected.generation);
         }
         let rollback = index.rollbacks().get(key)?;
         let generation = rollback.meta.generation;
         let (notice, is_expiring) = match view.planner.versions().rollback_notice(key) {
             None => {
                 return refusal(
-                    reasons::PENDING,
+                    Reason::Pending,
                     "it is not resolved yet; if this lasts, see `shardway status`",
                     generation,
                 );
@@ -135,7 +135,7 @@ impl StatusProjector {
         };
         let pinned = Vec::from_iter(view.planner.versions().pinned_by(key));
         let message = match notice.reason {
-            reasons::PINNED => format!("{}. Pinned now: {}", notice.message, pinned.len()),
+            Reason::Pinned => format!("{}. Pinned now: {}", notice.message, pinned.len()),
             _ => notice.message,
         };
         let mut conditions = vec![Condition::yes(
@@ -152,11 +152,11 @@ impl StatusProjector {
                     .entry(gateway)
                     .or_default()
                     .insert(key.clone());
-                Condition::no(types::PROPAGATED, reasons::WAITING, message, generation)
+                Condition::no(types::PROPAGATED, Reason::Waiting, message, generation)
             }
             None => Condition::yes(
                 types::PROPAGATED,
-                reasons::PROPAGATED,
+                Reason::Propagated,
                 "all live shards serve it",
                 generation,
             ),
@@ -167,7 +167,7 @@ impl StatusProjector {
         {
             conditions.push(Condition::yes(
                 types::DEGRADED,
-                reasons::PINNED_VERSION_INVALID,
+                Reason::PinnedVersionInvalid,
                 problem,
                 generation,
             ));
@@ -178,7 +178,7 @@ impl StatusProjector {
             );
             conditions.push(Condition::yes(
                 types::DEGRADED,
-                reasons::EXPIRING,
+                Reason::Expiring,
                 message,
                 generation,
             ));

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::ingress::is_derived_name;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_snapshot::tenancy::Sharing;
@@ -61,7 +61,7 @@ impl StatusProjector {
             );
             let message = format!("{}{suffix}", rejected.message());
             return Some(
-                json!({"conditions": [Condition::no(types::ACCEPTED, reasons::INVALID, message, rejected.generation)]}),
+                json!({"conditions": [Condition::no(types::ACCEPTED, Reason::Invalid, message, rejected.generation)]}),
             );
         }
         let ingress = index.ingress_or_its_parts(key)?;
@@ -75,7 +75,7 @@ impl StatusProjector {
                     .unwrap_or("of Ingresses that name none")
             );
             return Some(
-                json!({"version": version, "conditions": [Condition::no(types::PROPAGATED, reasons::OTHER_CLASS, message, generation)]}),
+                json!({"version": version, "conditions": [Condition::no(types::PROPAGATED, Reason::OtherClass, message, generation)]}),
             );
         };
         let mut problems =
@@ -92,19 +92,19 @@ impl StatusProjector {
         let mut conditions =
             Vec::from_iter(problems.iter().map(|one| one.to_condition(generation)));
         let mut propagated = json!(self.propagated(view, key, &report, generation));
-        if propagated["reason"] == reasons::WAITING || propagated["reason"] == reasons::PROPAGATED {
+        if propagated["reason"] == Reason::Waiting || propagated["reason"] == Reason::Propagated {
             propagated = self
                 .acknowledged(key, (&version, generation), &problems)
                 .unwrap_or(propagated);
         }
         let addresses = self.addresses(view, &report);
-        let is_served = propagated["status"] == "True" || propagated["reason"] == reasons::PARTIAL;
+        let is_served = propagated["status"] == "True" || propagated["reason"] == Reason::Partial;
         conditions.insert(0, propagated);
         let replaced = operator_status::ingress_replacements(view.planner.translation(), &report);
         conditions.extend(replaced.into_iter().map(|message| {
             json!(Condition::yes(
                 types::RESTRICTION_REPLACED,
-                reasons::REPLACED,
+                Reason::Replaced,
                 message,
                 generation
             ))
@@ -116,7 +116,7 @@ impl StatusProjector {
         // external-dns sends the clients to this address at once, and the other controller may still serve what we refuse.
         let stays_with_other = report.is_adopted
             && problems.iter().any(|one| {
-                one.reason == reasons::SETTING_REFUSED || one.condition == types::ACCEPTED
+                one.reason == Reason::SettingRefused || one.condition == types::ACCEPTED
             });
         if report.is_status_writable
             && !stays_with_other
@@ -175,11 +175,11 @@ impl StatusProjector {
         });
         let slowest = served
             .map(of_host)
-            .min_by_key(|condition| condition.reason == reasons::PROPAGATED);
+            .min_by_key(|condition| condition.reason == Reason::Propagated);
         slowest.unwrap_or_else(|| {
             Condition::no(
                 types::PROPAGATED,
-                reasons::INVALID,
+                Reason::Invalid,
                 "this version is not served",
                 generation,
             )
@@ -245,7 +245,7 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
         listener: None,
         problems: Vec::new(),
         condition: condition.into(),
-        reason: reasons::INVALID_PARAMETERS.into(),
+        reason: Reason::InvalidParameters.into(),
         message: format!("{cause}. Meanwhile, {effect}"),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, TenantId, Timestamp};
 use api_snapshot::slo::{DEFAULT_LATENCY_MS, RequestCounts, Sli};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, decode};
@@ -111,13 +111,13 @@ impl Planner {
         match self.tenancy.ledger.exhaustion(gateway) {
             Some(message) => Condition::no(
                 type_,
-                reasons::ERROR_BUDGET_EXHAUSTED,
+                Reason::ErrorBudgetExhausted,
                 message.to_owned(),
                 generation,
             ),
             None => Condition::yes(
                 type_,
-                reasons::WITHIN_ERROR_BUDGET,
+                Reason::WithinErrorBudget,
                 "no error budget of the last 30 days is exhausted",
                 generation,
             ),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{ShardId, TenantId};
 use api_pool::{Counts, DEFAULT_TENANT};
 use api_snapshot::slo::Sli;
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::planner::Planner;
 
 /// The reason and the message of a condition with status False.
-type Failure = (&'static str, String);
+type Failure = (Reason, String);
 
 /// The status of a Tenant. The leader compares all of these statuses every few seconds, and JSON would cost much more.
 #[derive(Debug, Clone, PartialEq)]
@@ -99,7 +99,7 @@ impl Planner {
         let generation = rejected.map_or(tenant.meta.generation, |of| of.generation);
         let invalid = rejected.map(|of| {
             (
-                reasons::UNSUPPORTED_VALUE,
+                Reason::UnsupportedValue,
                 format!("{}; the last valid version is in effect", of.message()),
             )
         });
@@ -110,7 +110,7 @@ impl Planner {
             };
         let accepted = condition(
             types::ACCEPTED,
-            reasons::ACCEPTED,
+            Reason::Accepted,
             "all fields are in effect",
             invalid.or_else(|| self.mistake(tenant)),
         );
@@ -153,19 +153,19 @@ impl Planner {
             accepted,
             condition(
                 types::PLACED,
-                reasons::PLACED,
+                Reason::Placed,
                 "the tier is in effect",
                 misplaced,
             ),
             condition(
                 types::WITHIN_QUOTA,
-                reasons::WITHIN_QUOTA,
+                Reason::WithinQuota,
                 "no object is refused",
                 self.exceeds_quota(&id),
             ),
             condition(
                 types::WITHIN_BUDGET,
-                reasons::WITHIN_BUDGET,
+                Reason::WithinBudget,
                 "no budget has limited traffic in the last minute",
                 self.exceeds_budget(&id),
             ),
@@ -198,18 +198,18 @@ impl Planner {
             let other = self.versions.index().tenants_selecting(namespace).find(|other| *other != name)?;
             let owner = self.versions.index().tenants_selecting(namespace).next()?;
             let message = format!("spec.namespaces: Tenant {other} also selects namespace {namespace}, which belongs to the older Tenant, {owner}; change a selector or the labels");
-            Some((reasons::OVERLAPPING, message))
+            Some((Reason::Overlapping, message))
         });
         let conflict = tenant.spec.hostnames.iter().find_map(|hostname| {
             let other = self.versions.index().hostname_claimants(hostname).find(|other| *other != name)?;
             let owner = self.versions.index().hostname_owner(hostname)?;
             let message = format!("spec.hostnames: Tenant {other} also has {hostname} or a name above it; on shared addresses, it belongs to the older Tenant {owner}, but served listeners stay; remove it from one of them");
-            Some((reasons::HOSTNAME_CONFLICT, message))
+            Some((Reason::HostnameConflict, message))
         });
         let zero = tenant.spec.budget.zero_field().map(|field| {
             let message =
                 format!("spec.budget.{field}: 0 is ignored; remove the field or use at least 1");
-            (reasons::UNSUPPORTED_VALUE, message)
+            (Reason::UnsupportedValue, message)
         });
         let is_empty = !tenant.spec.hostnames.is_empty()
             && self
@@ -220,7 +220,7 @@ impl Planner {
                 .is_none();
         let empty = is_empty.then(|| {
 let message = "spec.namespaces selects no namespace, so no Gateway can use spec.hostnames; correct the selector or the labels";
-(reasons::UNSUPPORTED_VALUE, message.to_owned())
+(Reason::UnsupportedValue, message.to_owned())
 });
         overlap
             .or(conflict)
@@ -246,7 +246,7 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
         let message = format!(
             "spec.otherHostnames protects no name of the ListenerSets on Gateway {gateway}, which is not on the shared address; attach them to a Gateway there, or remove the field"
         );
-        Some((reasons::UNSUPPORTED_VALUE, message))
+        Some((Reason::UnsupportedValue, message))
     }
 
     fn lacks_level(&self, tenant: &TenantId) -> Option<Failure> {
@@ -255,7 +255,7 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
                 !self.tenancy.guests.are_counted_separately && self.has_limits(tenant)
             })?;
         Some((
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
             format!(
                 "spec.budget and spec.weight do not apply on Gateway {gateway} below format level 4; `shardway status` says why the level is not raised"
             ),
@@ -272,7 +272,7 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
             .next()
             .filter(|_| is_dedicated)?;
         Some((
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
             format!(
                 "spec.tier: the routes on Gateway {gateway} run on the shards of another tenant; attach them to a Gateway of this tenant"
             ),
@@ -293,7 +293,7 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
             "the tier Dedicated needs a pool of {needed} shards, but {usable} are usable, so the tier Shuffle applies; raise spec.shards or \
              spec.autoscaling.maxShards of the ShardPool"
         );
-        Some((reasons::NO_RESOURCES, message))
+        Some((Reason::NoResources, message))
     }
 
     fn exceeds_quota(&self, tenant: &TenantId) -> Option<Failure> {
@@ -320,13 +320,13 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
             "it uses {}; refused objects: {refused}; served objects stay; raise spec.quota or delete objects",
             full.join(", ")
         );
-        (!full.is_empty()).then_some((reasons::QUOTA_EXCEEDED, message))
+        (!full.is_empty()).then_some((Reason::QuotaExceeded, message))
     }
 
     fn exceeds_budget(&self, tenant: &TenantId) -> Option<Failure> {
         let (field, _) = self.tenancy.limited.get(tenant)?;
         Some((
-            reasons::BUDGET_EXCEEDED,
+            Reason::BudgetExceeded,
             format!(
                 "spec.budget.{field} has limited traffic in the last minute; see `shardway top`"
             ),

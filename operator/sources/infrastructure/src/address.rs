@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use api::condition::Reason;
 use api::condition::messages::waiting_for_address;
-use api::condition::reasons;
 use api_pool::{Family, ServiceType};
 use k8s_openapi::api::core::v1::Service;
 
@@ -32,7 +32,7 @@ pub(crate) fn requested(desired: &DesiredService) -> Result<Vec<IpAddr>, Problem
     let unsupported = desired.addresses.iter().find(|of| of.type_ != "IPAddress");
     if let Some(address) = unsupported {
         return Err(Problem {
-            reason: reasons::UNSUPPORTED_ADDRESS,
+            reason: Reason::UnsupportedAddress,
             message: format!(
                 "spec.addresses: type {} is not supported; use IPAddress",
                 address.type_
@@ -104,7 +104,7 @@ fn check_families(families: &[Family], ips: &[IpAddr]) -> Result<(), Problem> {
 
 fn not_usable(message: String) -> Problem {
     Problem {
-        reason: reasons::ADDRESS_NOT_USABLE,
+        reason: Reason::AddressNotUsable,
         message: format!("spec.addresses: {message}"),
     }
 }
@@ -177,7 +177,7 @@ pub(crate) fn reported(
         return (
             addresses,
             Some(Problem {
-                reason: reasons::ADDRESS_NOT_ASSIGNED,
+                reason: Reason::AddressNotAssigned,
                 message,
             }),
         );
@@ -203,7 +203,7 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
     };
     if desired.ports.is_empty() && assigned.is_empty() {
         return Some(Problem {
-            reason: reasons::INVALID,
+            reason: Reason::Invalid,
             message: "no listener is valid, so the Gateway has no Service and no address".into(),
         });
     }
@@ -215,21 +215,21 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
     let missing = requested.iter().find(|ip| !is_assigned(ip));
     let (reason, message) = match (missing, assigned.first()) {
         (Some(ip), None) => (
-            reasons::ADDRESS_NOT_ASSIGNED,
+            Reason::AddressNotAssigned,
             waiting_for_address(
                 &format!("spec.addresses: the {source} has not assigned {ip}"),
                 None,
             ),
         ),
         (Some(ip), Some(other)) => (
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             format!(
                 "spec.addresses: the {source} has assigned {} instead of {ip}",
                 other.value
             ),
         ),
         (None, None) if desired.settings.service_type() == ServiceType::LoadBalancer => (
-            reasons::ADDRESS_NOT_ASSIGNED,
+            Reason::AddressNotAssigned,
             waiting_for_address(
                 "the load balancer has not assigned an address",
                 Some(&format!(
@@ -240,7 +240,7 @@ pub(crate) fn problem(desired: &DesiredService, assigned: &[StatusAddress]) -> O
             ),
         ),
         (None, None) => (
-            reasons::ADDRESS_NOT_ASSIGNED,
+            Reason::AddressNotAssigned,
             waiting_for_address(&format!("the {source} has not assigned an address"), None),
         ),
         (None, Some(_)) => return None,

@@ -1,5 +1,6 @@
 //! The observed state of a Gateway's Service and EndpointSlices, for the Gateway's status. [pure]
 
+use api::condition::Reason;
 use api::{GatewayKey, ShardId};
 
 /// The state of a Gateway's Service and EndpointSlices in the cluster.
@@ -48,8 +49,8 @@ impl AddressKind {
 /// Reason and message of a Gateway's condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// One of `api::condition::reasons`.
-    pub reason: &'static str,
+    /// Why the Gateway lacks an address.
+    pub reason: Reason,
     /// Text for the user.
     pub message: String,
 }

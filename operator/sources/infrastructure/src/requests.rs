@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::serde::de::DeserializeOwned;
@@ -72,7 +72,7 @@ where
         return Err(Failure {
             error: message.clone(),
             problem: Some(Problem {
-                reason: reasons::ADDRESS_NOT_ASSIGNED,
+                reason: Reason::AddressNotAssigned,
                 message,
             }),
             retry_after: NAME_TAKEN_RETRY,
@@ -132,9 +132,9 @@ fn failure(error: kube::Error) -> Failure {
     };
     let reason = match status.code {
         // A quota, an admission policy or missing permissions.
-        403 => Some(reasons::NO_RESOURCES),
-        422 if status.message.contains("clusterIP") => Some(reasons::ADDRESS_NOT_USABLE),
-        400 | 422 => Some(reasons::INVALID),
+        403 => Some(Reason::NoResources),
+        422 if status.message.contains("clusterIP") => Some(Reason::AddressNotUsable),
+        400 | 422 => Some(Reason::Invalid),
         _ => None,
     };
     let details = status.details.as_ref();

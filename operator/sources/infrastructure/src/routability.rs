@@ -1,6 +1,6 @@
 //! `routability` in the addresses of a Gateway (GEP-5093). [pure]
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api_pool::ServiceType;
 
 use crate::desired::RequestedAddress;
@@ -29,10 +29,10 @@ impl RequestedAddress {
 
 /// The problem of a Service that the API server has rejected. The GEP has its own reason for a cluster IP that cannot be used.
 pub(crate) fn rejection(requested: &[RequestedAddress], mut problem: Problem) -> Problem {
-    if problem.reason == reasons::ADDRESS_NOT_USABLE
+    if problem.reason == Reason::AddressNotUsable
         && requested.iter().any(|entry| entry.routability == CLUSTER)
     {
-        problem.reason = reasons::ADDRESS_NOT_ASSIGNED;
+        problem.reason = Reason::AddressNotAssigned;
     }
     problem
 }
@@ -76,9 +76,9 @@ pub(crate) fn satisfy(
         }
     }
     let reason = if assigned.is_empty() {
-        reasons::ADDRESS_NOT_ASSIGNED
+        Reason::AddressNotAssigned
     } else {
-        reasons::PARTIALLY_ASSIGNED
+        Reason::PartiallyAssigned
     };
     (
         assigned,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, PoolKey, PortKey, ShardId};
 use api_pool::{
     Family, FamilyPolicy, ServiceSettings, ServiceType, TrafficDistribution, TrafficPolicy,
@@ -145,7 +145,7 @@ fn without_a_valid_listener_an_existing_service_stays_but_none_is_created() {
     let mut invalid = desired();
     invalid.ports.clear();
     assert_eq!(service(&pool(), &invalid, None), None);
-    assert_eq!(problem(&invalid, &[]).unwrap().reason, reasons::INVALID);
+    assert_eq!(problem(&invalid, &[]).unwrap().reason, Reason::Invalid);
     let before = service(&pool(), &desired(), None).unwrap();
     let after = service(&pool(), &invalid, Some(&before)).unwrap();
     assert_eq!(after.spec, before.spec);
@@ -188,49 +188,49 @@ fn an_invalid_address_is_a_problem_and_the_existing_one_stays() {
             balancer,
             vec![],
             vec![("Hostname", "a.test")],
-            reasons::UNSUPPORTED_ADDRESS,
+            Reason::UnsupportedAddress,
             "Hostname",
         ),
         (
             balancer,
             vec![],
             vec![("IPAddress", "10.0.0.1"), ("test/fake", "x")],
-            reasons::UNSUPPORTED_ADDRESS,
+            Reason::UnsupportedAddress,
             "test/fake",
         ),
         (
             balancer,
             vec![],
             vec![("IPAddress", "web")],
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             "web",
         ),
         (
             balancer,
             vec![],
             vec![("IPAddress", "127.0.0.1")],
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             "cannot reach",
         ),
         (
             balancer,
             vec![],
             vec![("IPAddress", "10.0.0.1"), ("IPAddress", "10.0.0.2")],
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             "keep only 10.0.0.1",
         ),
         (
             ServiceType::ClusterIp,
             vec![],
             vec![("IPAddress", "10.0.0.1"), ("IPAddress", "10.0.0.2")],
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             "each IP family",
         ),
         (
             balancer,
             vec![Family::V6],
             vec![("IPAddress", "10.0.0.1")],
-            reasons::ADDRESS_NOT_USABLE,
+            Reason::AddressNotUsable,
             "(IPv6)",
         ),
     ] {
@@ -268,7 +268,7 @@ fn assigned_addresses_are_compared_with_requested_ones() {
     assert_eq!(none, []);
     assert_eq!(
         problem(&desired(), &none).unwrap().reason,
-        reasons::ADDRESS_NOT_ASSIGNED
+        Reason::AddressNotAssigned
     );
     let two = serde_json::json!([{"ip": "10.98.0.1"}, {"hostname": "lb.test"}]);
     let two = assigned(&with_ingress(two));
@@ -287,11 +287,11 @@ fn assigned_addresses_are_compared_with_requested_ones() {
     requesting.addresses = vec![address("IPAddress", "10.98.0.2")];
     assert_eq!(
         problem(&requesting, &none).unwrap().reason,
-        reasons::ADDRESS_NOT_ASSIGNED
+        Reason::AddressNotAssigned
     );
     assert_eq!(
         problem(&requesting, &two).unwrap().reason,
-        reasons::ADDRESS_NOT_USABLE
+        Reason::AddressNotUsable
     );
     let mut inner = with_ingress(serde_json::json!([]));
     let spec = inner.spec.as_mut().unwrap();

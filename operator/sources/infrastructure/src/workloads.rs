@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::condition::Reason;
 use api::wake::{CONSENT_ANNOTATION, TIMEOUT_ANNOTATION, WakeAction, Workload};
 use api::{RoundRobin, TenantDirectory};
 use futures::StreamExt;
@@ -137,12 +138,6 @@ async fn run(inbox: Arc<Inbox>) {
 }
 
 /// Performs an action, and reports its result in an Event of the workload.
-///
-/// - Event Warning with reason `WakeFailed` on Deployment, StatefulSet: The operator cannot read or scale the workload, or no pod became
-///   ready in time, so requests got 504. Fix: Check the annotation `shardway.dev/may-sleep` and the pods, or raise
-///   `shardway.dev/wake-timeout` of the Service.
-/// - Event Warning with reason `SleepFailed` on Deployment, StatefulSet: The operator cannot scale the idle workload to 0. Fix: Follow
-///   the note; check the annotation `shardway.dev/may-sleep`.
 async fn perform(
     client: Client,
     recorder: Recorder,
@@ -156,14 +151,15 @@ async fn perform(
         Ok(object) => (object.uid(), scale(&api, &object, action).await),
         Err(failure) => (None, Err(format!("cannot read it: {}", failure.error))),
     };
-    let (type_, reason, note) = match result {
-        Ok(None) => (EventType::Normal, "", None),
-        Ok(Some((reason, note))) => (EventType::Normal, reason, Some(note.to_owned())),
-        Err(note) if action == WakeAction::Sleep => (EventType::Warning, "SleepFailed", Some(note)),
-        Err(note) => (EventType::Warning, "WakeFailed", Some(note)),
+    let report = match result {
+        Ok(scaled) => scaled.map(|(reason, note)| (EventType::Normal, reason, note.to_owned())),
+        Err(note) if action == WakeAction::Sleep => {
+            Some((EventType::Warning, Reason::SleepFailed, note))
+        }
+        Err(note) => Some((EventType::Warning, Reason::WakeFailed, note)),
     };
-    if let Some(mut note) = note {
-        tracing::info!(%workload, reason, note, "scaling from or to zero");
+    if let Some((type_, reason, mut note)) = report {
+        tracing::info!(%workload, reason = reason.as_str(), note, "scaling from or to zero");
         note.truncate(note.floor_char_boundary(1024)); // the limit of the API
         let regarding = ObjectReference {
             api_version: Some(resource.api_version),
@@ -175,7 +171,7 @@ async fn perform(
         };
         let event = Event {
             type_,
-            reason: reason.into(),
+            reason: reason.to_string(),
             note: Some(note),
             action: format!("{action:?}"),
             secondary: None,
@@ -187,15 +183,11 @@ async fn perform(
 }
 
 /// Returns the reason and the note of an Event if it has changed the workload.
-///
-/// - Event Normal with reason `Woken` on Deployment, StatefulSet: The operator has scaled the workload from 0 to 1, because a request
-///   waits.
-/// - Event Normal with reason `Idle` on Deployment, StatefulSet: The operator has scaled the workload to 0, because it got no requests.
 async fn scale(
     api: &Api<DynamicObject>,
     object: &DynamicObject,
     action: WakeAction,
-) -> Result<Option<(&'static str, &'static str)>, String> {
+) -> Result<Option<(Reason, &'static str)>, String> {
     if object
         .annotations()
         .get(CONSENT_ANNOTATION)
@@ -206,8 +198,10 @@ async fn scale(
         ));
     }
     let (replicas, event) = match (action, object.data["spec"]["replicas"] == 0) {
-        (WakeAction::Wake, true) => (1, ("Woken", "scaled to 1, because a request waits")),
-        (WakeAction::Sleep, false) => (0, ("Idle", "scaled to 0, because it got no requests")),
+        (WakeAction::Wake, true) => (1, (Reason::Woken, "scaled to 1, because a request waits")),
+        (WakeAction::Sleep, false) => {
+            (0, (Reason::Idle, "scaled to 0, because it got no requests"))
+        }
         (WakeAction::ReportTimeout, _) => {
             let mut conditions = object.data["status"]["conditions"]
                 .as_array()

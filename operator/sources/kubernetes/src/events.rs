@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use api::condition::AnyReason;
 use api::{Kind, ObjectKey, TenantDirectory};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
@@ -83,11 +84,11 @@ struct Record {
 }
 
 impl Record {
-    fn new(regarding: Regarding, type_: EventType, reason: &str, note: &str) -> Self {
+    fn new(regarding: Regarding, type_: EventType, reason: &AnyReason, note: &str) -> Self {
         Self {
             regarding,
             type_,
-            reason: truncated(reason, REASON_MAX).to_owned(),
+            reason: truncated(reason.as_str(), REASON_MAX).to_owned(),
             note: truncated(note, NOTE_BYTES_MAX).to_owned(),
             is_renewal: false,
         }
@@ -146,7 +147,7 @@ impl EventRecorder {
     }
 
     /// Records an Event. Never waits: repetitions and Events above the rate limit are counted and dropped.
-    pub fn record(&self, regarding: Regarding, type_: EventType, reason: &str, note: &str) {
+    pub fn record(&self, regarding: Regarding, type_: EventType, reason: &AnyReason, note: &str) {
         if !self.try_send(&Record::new(regarding, type_, reason, note)) {
             self.counts.dropped.fetch_add(1, Ordering::Relaxed);
         }
@@ -157,7 +158,7 @@ impl EventRecorder {
     pub(crate) fn set_warnings<'a>(
         &self,
         regarding: &Regarding,
-        warnings: impl Iterator<Item = (&'a str, &'a str)>,
+        warnings: impl Iterator<Item = (&'a AnyReason, &'a str)>,
     ) {
         let now = self.clock.now();
         let mut all = self.warnings.lock();
@@ -339,6 +340,7 @@ fn truncated(text: &str, bytes_max: usize) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use api::condition::Reason;
 
     #[tokio::test(start_paused = true)]
     async fn warnings_above_the_rate_limit_are_sent_later_unless_they_have_ended() {
@@ -350,7 +352,10 @@ mod tests {
             uid: number.to_string(),
         };
         for number in 0..200 {
-            recorder.set_warnings(&ingress(number), [("Invalid", "no")].into_iter());
+            recorder.set_warnings(
+                &ingress(number),
+                [(&Reason::Invalid.into(), "no")].into_iter(),
+            );
         }
         recorder.set_warnings(&ingress(199), [].into_iter());
         assert!(records.len() < 100);
@@ -368,7 +373,7 @@ mod tests {
             uid: "1".into(),
         };
         let pass = async |time| drop(tokio::time::timeout(time, recorder.clone().send_due()).await);
-        recorder.set_warnings(&ingress, [("Invalid", "no")].into_iter());
+        recorder.set_warnings(&ingress, [(&Reason::Invalid.into(), "no")].into_iter());
         recorder.retry_warning(&records.try_recv().expect("the first attempt"));
         pass(2 * RETRY).await;
         assert_eq!(records.len(), 1);

@@ -118,7 +118,7 @@ fn conditions(current: &Value, ours: &Value) -> Vec<Value> {
     // The API server rejects a longer list. Those of other controllers stay, and our last ones are not written.
     if own.len() + conditions.len() > CONDITIONS_MAX {
         // These only name policies, and each policy has a status of its own.
-        own.sort_by_key(|condition| condition["reason"] == api::condition::reasons::AFFECTED);
+        own.sort_by_key(|condition| condition["reason"] == api::condition::Reason::Affected);
     }
     own.truncate(CONDITIONS_MAX.saturating_sub(conditions.len()));
     conditions.extend(own);

@@ -1,7 +1,7 @@
 //! Which changes of a status users should see as Events. [pure]
 
 use api::condition::messages::is_waiting_for_address;
-use api::condition::{reasons, types};
+use api::condition::{AnyReason, Reason, types};
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey, controller_name};
 use serde_json::Value;
@@ -12,7 +12,7 @@ pub(crate) struct StatusTransition {
     /// Whether the user must act.
     pub(crate) is_warning: bool,
     /// Reason of the condition.
-    pub(crate) reason: String,
+    pub(crate) reason: AnyReason,
     /// Message of the condition, after the listener or parent that has it.
     pub(crate) message: String,
 }
@@ -40,14 +40,14 @@ pub(crate) fn of_ingress(status: &Value) -> Vec<StatusTransition> {
     let conditions = list(status, "conditions").iter();
     // The edits of a held Ingress have no effect.
     let is_held =
-        |one: &Value| one["reason"] == reasons::PINNED || one["reason"] == reasons::REVERTED;
+        |one: &Value| one["reason"] == Reason::Pinned || one["reason"] == Reason::Reverted;
     let is_warning = |one: &Value| one["type"] != types::PROPAGATED || is_held(one);
     let reported = conditions.filter(|one| is_warning(one) || one["status"] == "True");
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     reported
         .map(|one| StatusTransition {
             is_warning: is_warning(one),
-            reason: text(&one["reason"]),
+            reason: AnyReason::of(one),
             message: text(&one["message"]),
         })
         .collect()
@@ -68,12 +68,12 @@ fn of_listeners(before: &Value, after: &Value) -> Vec<StatusTransition> {
         transitions.extend(
             of_listener
                 .into_iter()
-                .filter(|one| one.is_warning || one.reason == reasons::RECOVERED),
+                .filter(|one| one.is_warning || one.reason == Reason::Recovered),
         );
     }
     let programmed = transitions
         .iter_mut()
-        .find(|one| one.reason == reasons::PROGRAMMED);
+        .find(|one| one.reason == Reason::Programmed);
     if let Some(programmed) = programmed {
         programmed.message.push_str(&addresses(after));
     }
@@ -110,10 +110,12 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
         let was_true = old.is_some_and(|old| old["status"] == "True");
         let was_false = old.is_some_and(|old| old["status"] == "False");
         let has_changed = !is_same("status") || !is_same("reason");
-        let is_pending = [reasons::WAITING, reasons::PENDING].contains(&text("reason"))
-            || !was_true && is_waiting_for_address(text("reason"), text("message"));
+        let reason = Reason::of(condition);
+        let is_pending = matches!(reason, Some(Reason::Waiting | Reason::Pending))
+            || !was_true
+                && reason.is_some_and(|reason| is_waiting_for_address(reason, text("message")));
         let (is_transition, is_warning) = match text("type") {
-            _ if text("reason") == reasons::PARTIAL => (has_changed, true),
+            _ if reason == Some(Reason::Partial) => (has_changed, true),
             types::ACCEPTED | types::PROGRAMMED => (has_changed && !is_pending, !is_true),
             // Once for each generation.
             types::PROPAGATED => (
@@ -135,15 +137,15 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
         if is_transition {
             transitions.push(StatusTransition {
                 is_warning,
-                reason: text("reason").to_owned(),
+                reason: AnyReason::of(condition),
                 message: format!("{prefix}{}", text("message")),
             });
         }
     }
     // Each Event is a write, and the later success implies this one.
-    let is_later = |one: &StatusTransition| !one.is_warning && one.reason != reasons::ACCEPTED;
+    let is_later = |one: &StatusTransition| !one.is_warning && one.reason != Reason::Accepted;
     if transitions.iter().any(is_later) {
-        transitions.retain(|one| one.reason != reasons::ACCEPTED);
+        transitions.retain(|one| one.reason != Reason::Accepted);
     }
     transitions.extend(recovery(before, after, prefix));
     transitions
@@ -166,7 +168,7 @@ fn recovery(before: &Value, after: &Value, prefix: &str) -> Option<StatusTransit
     })?;
     Some(StatusTransition {
         is_warning: false,
-        reason: reasons::RECOVERED.to_owned(),
+        reason: Reason::Recovered.into(),
         message: format!(
             "{prefix}the problem {} has ended",
             ended["reason"].as_str()?
@@ -283,12 +285,13 @@ mod tests {
 
     #[test]
     fn a_pinned_ingress_gets_a_warning_and_a_waiting_one_nothing() {
-        let events = |reason| {
-            let status = json!({"conditions": [condition(types::PROPAGATED, "False", reason, 2)]});
+        let events = |reason: Reason| {
+            let status =
+                json!({"conditions": [condition(types::PROPAGATED, "False", reason.as_str(), 2)]});
             Vec::from_iter(of_ingress(&status).iter().map(|one| one.is_warning))
         };
-        assert_eq!(events(reasons::PINNED), [true]);
-        assert!(events(reasons::WAITING).is_empty());
+        assert_eq!(events(Reason::Pinned), [true]);
+        assert!(events(Reason::Waiting).is_empty());
     }
 
     #[test]

@@ -311,7 +311,7 @@ impl StatusWriter {
                 };
                 events.set_warnings(
                     &regarding,
-                    warnings.iter().map(|one| (&*one.reason, &*one.message)),
+                    warnings.iter().map(|one| (&one.reason, &*one.message)),
                 );
                 self.record_events(&object, version, &current.uid, others);
             }

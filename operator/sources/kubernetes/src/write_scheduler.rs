@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Backoff, Kind, ObjectKey, RoundRobin, TenantDirectory};
 use operator_status::Change;
 use serde_json::Value;
@@ -154,9 +154,7 @@ fn is_route(object: &ObjectKey) -> bool {
 fn is_pending(status: &Value) -> bool {
     match status {
         Value::Object(fields) => {
-            let reason = fields.get("reason").and_then(Value::as_str);
-            let pending = [reasons::WAITING, reasons::PENDING];
-            reason.is_some_and(|reason| pending.contains(&reason))
+            matches!(Reason::of(status), Some(Reason::Waiting | Reason::Pending))
                 || fields.values().any(is_pending)
         }
         Value::Array(items) => items.iter().any(is_pending),
@@ -212,16 +210,16 @@ mod tests {
     #[test]
     fn a_pending_status_waits_for_the_final_one_for_a_limited_time() {
         let mut scheduler = WriteScheduler::default();
-        let mut selected = |reason: &str, ms| {
+        let mut selected = |reason: Reason, ms| {
             let mut change = change("False", 0);
             change.status = Some(json!({"conditions": [{"type": "Programmed", "reason": reason}]}));
             let (selected, _) = scheduler.select(vec![change], Duration::from_millis(ms));
             selected.len()
         };
-        assert_eq!(selected(reasons::PENDING, 0), 0);
-        assert_eq!(selected(reasons::PROGRAMMED, 20), 1, "one write is enough");
-        assert_eq!(selected(reasons::PENDING, 1000), 0);
-        assert_eq!(selected(reasons::PENDING, 1600), 1);
+        assert_eq!(selected(Reason::Pending, 0), 0);
+        assert_eq!(selected(Reason::Programmed, 20), 1, "one write is enough");
+        assert_eq!(selected(Reason::Pending, 1000), 0);
+        assert_eq!(selected(Reason::Pending, 1600), 1);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The state of one object, from its status.
 
 use api::condition::messages::Propagation;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::kind::StatusShape;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_admin::{Health, Hold, Rollout, Scope, State};
@@ -97,7 +97,7 @@ fn of_held(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     };
     Some(Health {
         hold: Some(Hold {
-            reason: notice.reason.to_owned(),
+            reason: notice.reason.to_string(),
             rollback: rollback.as_ref().map(Into::into),
         }),
         ..Health::new(state, notice.message)
@@ -161,24 +161,24 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
     let current = own_conditions(status).filter(|of| of["observedGeneration"] == generation);
     let current = Vec::from_iter(current);
     let message = |of: &Value| of["message"].as_str().unwrap_or_default().to_owned();
-    let with_reason = |reason: &str| {
+    let with_reason = |reason: Reason| {
         current
             .iter()
             .find(|of| of["reason"] == reason)
             .map(|of| message(of))
     };
     let mut problems = Vec::from_iter(defects(status).into_iter().map(|of| of.message));
-    let is_waiting = [reasons::WAITING, reasons::PENDING, reasons::PARTIAL]
+    let is_waiting = [Reason::Waiting, Reason::Pending, Reason::Partial]
         .into_iter()
         .any(|reason| with_reason(reason).is_some());
     let state = match (
         verdict(status, &generation.into(), goal),
-        with_reason(reasons::RECONCILING),
+        with_reason(Reason::Reconciling),
     ) {
         // The condition Programmed of a policy.
         (Verdict::Met(..), Some(reason)) => return Health::new(State::Pending, reason),
         (Verdict::Met(..), None) => {
-            problems.extend(with_reason(reasons::OVERRIDDEN));
+            problems.extend(with_reason(Reason::Overridden));
             if problems.is_empty() {
                 State::Live
             } else {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, Kind, RouteKey};
 use api_admin::{ObjectProblem, Scope};
 use operator_index::Parent;
@@ -28,7 +28,7 @@ impl Marks {
         let failing = objects.statuses.failing().map(|(key, _)| key);
         let failing = failing.chain(index.rejections().map(|of| &of.key));
         let held = objects.planner.versions().held_objects();
-        let pinned = held.filter(|(_, reason)| *reason == reasons::PINNED);
+        let pinned = held.filter(|(_, reason)| *reason == Reason::Pinned);
         let with_errors = crate::responses::failing_routes(objects, scope);
         let with_errors = Vec::from_iter(with_errors.iter().map(|key| key.object().source()));
         let failing = failing

@@ -228,7 +228,7 @@ impl Inspector {
             });
             let row = |key: &ObjectKey, notice: Notice| HeldObject {
                 object: key.into(),
-                reason: notice.reason.into(),
+                reason: notice.reason.to_string(),
                 message: notice.message,
             };
             let held = || {

@@ -8,6 +8,7 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use api::condition::Reason;
 use api::{GatewayKey, PoolKey, PortKey, ShardId};
 use api_pool::{ServiceSettings, ServiceType};
 use api_telemetry::metrics::{Desc, HistogramValue, Labels, Sink};
@@ -115,7 +116,7 @@ fn a_gateway_is_served(run: &Run<'_>) {
             .clone()
             .filter(|of| of.message.contains("not created by Shardway"))
     });
-    assert_eq!(problem.reason, "AddressNotAssigned");
+    assert_eq!(problem.reason, Reason::AddressNotAssigned);
     let taken = run.object("service", TEAM, "shardway-taken");
     assert_eq!(taken["spec"]["selector"], theirs["spec"]["selector"]);
     run.kubectl(&["delete", "service", "-n", TEAM, "shardway-taken"]);
@@ -224,7 +225,7 @@ fn addresses_can_be_requested(run: &Run<'_>, first: &Replica, web: &DesiredServi
     // The Service keeps its address.
     ask("Hostname", "web.test");
     let problem = first.wait("web", |of| of.problem.clone());
-    assert_eq!(problem.reason, "UnsupportedAddress");
+    assert_eq!(problem.reason, Reason::UnsupportedAddress);
     run.must_answer("10.98.0.77");
     // A different IP family, for which the Service must be replaced.
     ask("IPAddress", "fd00:10:98::77");
@@ -237,7 +238,7 @@ fn addresses_can_be_requested(run: &Run<'_>, first: &Replica, web: &DesiredServi
     let problem = first.wait("web", |of| {
         of.problem.clone().filter(|_| of.addresses.is_empty())
     });
-    assert_eq!(problem.reason, "AddressNotAssigned");
+    assert_eq!(problem.reason, Reason::AddressNotAssigned);
     first.set(web);
     first.address("web");
 }

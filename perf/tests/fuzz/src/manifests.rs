@@ -1,7 +1,7 @@
 //! YAML from a file: parsed, validated, linked and translated.
 
 use api::Timestamp;
-use api::condition::reasons;
+use api::condition::Reason;
 use operator_index::{Dirty, Index};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::Event;
@@ -40,7 +40,7 @@ pub(crate) fn manifests(input: &[u8]) {
         for condition in conditions {
             assert_ne!(
                 condition.reason,
-                reasons::QUARANTINED,
+                Reason::Quarantined,
                 "{object}: {}",
                 condition.message
             );

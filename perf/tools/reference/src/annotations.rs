@@ -14,7 +14,7 @@
 
 use anyhow::{Context, bail};
 
-use crate::conditions::Catalogue;
+use crate::conditions::condition_types;
 use crate::markdown::{code, head, link, table};
 use crate::source::{Item, Source};
 
@@ -60,7 +60,7 @@ struct Key {
 /// If a comment is incomplete, or if a source or a template has an unknown name in our domain.
 pub fn page(sources: &[Source], templates: &[(String, String)]) -> anyhow::Result<String> {
     let mut keys = Vec::new();
-    for item in sources.iter().flat_map(Source::items) {
+    for item in sources.iter().flat_map(|source| source.items(" on: ")) {
         keys.extend(Key::parse(&item).with_context(|| item.place.clone())?);
     }
     keys.sort_by_key(|key| {
@@ -70,10 +70,10 @@ pub fn page(sources: &[Source], templates: &[(String, String)]) -> anyhow::Resul
             key.name.clone(),
         )
     });
-    let conditions = Catalogue::read(sources)?;
+    let conditions = condition_types(sources);
     let is_known = |name: &str| {
         OTHER_NAMES.contains(&name)
-            || conditions.has_type(name)
+            || conditions.iter().any(|type_| type_.name == name)
             || keys.iter().any(|key| key.name == name)
     };
     let mut problems = Vec::new();
@@ -127,7 +127,7 @@ fn render(keys: &[Key]) -> String {
 
 impl Key {
     /// `None` if the comment does not describe a key.
-    fn parse(item: &Item<'_>) -> anyhow::Result<Option<Self>> {
+    fn parse(item: &Item) -> anyhow::Result<Option<Self>> {
         let entry = |start: &str| {
             item.entries
                 .iter()
@@ -141,8 +141,8 @@ impl Key {
         };
         let author =
             entry("Set by: ").filter(|author| SECTIONS.iter().any(|(known, ..)| known == author));
-        let (Some((_, name)), Some(author), Some(value), false) = (
-            item.constant(),
+        let (Some(name), Some(author), Some(value), false) = (
+            item.value.as_deref(),
             author,
             entry("Value: "),
             item.summary.is_empty(),
@@ -162,18 +162,28 @@ impl Key {
     }
 }
 
-/// The place and the text of each string literal, with our domain instead of a placeholder for the domain.
-fn texts(source: &Source) -> impl Iterator<Item = (String, String)> {
-    source.literals().map(|(at, token)| {
-        let mut text = token
-            .text
-            .replace(&format!("{{{DOMAIN_CONSTANT}}}/"), DOMAIN);
-        let mut arguments = source.tokens[at..].iter().take_while(|next| !next.is(")"));
-        if text.starts_with("{}/") && arguments.any(|next| next.is(DOMAIN_CONSTANT)) {
-            text = text.replacen("{}/", DOMAIN, 1);
+/// The place and the text of each string literal that has our domain, or a placeholder for it.
+fn texts(source: &Source) -> Vec<(String, String)> {
+    let mut literals = source.literals(DOMAIN);
+    let placeholder = format!("{{{DOMAIN_CONSTANT}}}/");
+    for mut literal in source.literals(&placeholder) {
+        literal.text = literal.text.replace(&placeholder, DOMAIN);
+        literals.push(literal);
+    }
+    for mut literal in source.literals("{}/") {
+        let has_domain = literal
+            .words_after
+            .iter()
+            .any(|word| word == DOMAIN_CONSTANT);
+        if has_domain && literal.text.starts_with("{}/") {
+            literal.text = literal.text.replacen("{}/", DOMAIN, 1);
+            literals.push(literal);
         }
-        (source.place(token), text)
-    })
+    }
+    literals
+        .into_iter()
+        .map(|literal| (literal.place, literal.text))
+        .collect()
 }
 
 /// The names in our domain or a subdomain. A name that a placeholder completes includes the brace, so that the name is unknown.

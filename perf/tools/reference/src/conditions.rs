@@ -1,30 +1,20 @@
 //! The page with condition types, their reasons, and the reasons of Events. [pure]
 //!
-//! The comment of a type in `api/src/condition.rs` is its meaning. The comment of a reason lists each case in which Shardway writes the
-//! reason. `Fix:` is optional.
-//!
-//! ```text
-//! /// - `Accepted` False on Gateway, listener: The meaning. Fix: What to do.
-//! /// - Event Normal on route: The meaning.
-//! ```
-//!
-//! A function elsewhere that has types or reasons as string literals names them in its own comment:
-//!
-//! ```text
-//! /// - Condition `Ready`: The meaning.
-//! /// - `Ready` False with reason `ShardsNotReady` on ShardPool: The meaning. Fix: What to do.
-//! /// - Event Warning with reason `WakeFailed` on Deployment: The meaning. Fix: What to do.
-//! ```
+//! The comment of a type in `api/src/condition.rs` is its meaning. The table in `cases` lists each
+//! case in which Shardway writes a reason; a new reason does not compile without its row.
 
+mod cases;
 mod catalogue;
-pub(crate) mod literals;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::catalogue::Catalogue;
-use self::catalogue::{Case, KINDS};
+use api::condition::Reason;
+
+use self::cases::Case;
+pub(crate) use self::catalogue::condition_types;
+use self::catalogue::{Catalogue, ConditionType, KINDS};
 use crate::markdown::{code, head, link, list, table};
 use crate::source::Source;
 
@@ -55,28 +45,33 @@ following reasons occur only in Events.
 /// Renders the page.
 ///
 /// # Errors
-/// If the comments and the code disagree, or if a string literal may be a type or a reason that no comment describes.
+/// If the table, the comments and the code disagree.
 pub fn page(sources: &[Source]) -> anyhow::Result<String> {
-    let catalogue = Catalogue::read(sources)?;
-    crate::ensure_none(&literals::undocumented(sources, &catalogue))?;
-    let origin = "the comments in `api/src/condition.rs` and `operator/sources/infrastructure`";
+    let table = Reason::ALL
+        .iter()
+        .map(|&reason| (reason, cases::cases(reason)));
+    Ok(render(&Catalogue::new(sources, table)?))
+}
+
+fn render(catalogue: &Catalogue) -> String {
+    let origin = "the comments in `api/src/condition.rs` and the table in `perf/tools/reference/src/conditions/cases.rs`";
     let mut page = head("Conditions and Events", origin, COMMAND) + INTRODUCTION;
-    page += &by_kind(&catalogue);
+    page += &by_kind(catalogue);
     page += "\n## Condition types\n";
-    for (name, meaning) in &catalogue.types {
+    for ConditionType { name, meaning, .. } in &catalogue.types {
         page += &format!("\n### {name}\n\n{meaning}\n");
-        page += &cases(&catalogue, Some(name), "status");
+        page += &cases(catalogue, Some(name), "status");
     }
     page += EVENTS;
-    page += &cases(&catalogue, None, "type");
+    page += &cases(catalogue, None, "type");
     page += "\n## Reasons\n";
-    Ok(page + &by_reason(&catalogue))
+    page + &by_reason(catalogue)
 }
 
 fn by_kind(catalogue: &Catalogue) -> String {
     let rows = KINDS.iter().filter_map(|kind| {
-        let has_kind = |case: &Case| case.kinds.iter().any(|other| other == kind);
-        let types = catalogue.types.iter().map(|(name, _)| name);
+        let has_kind = |(_, case): &(Reason, Case)| case.kinds().any(|other| other == *kind);
+        let types = catalogue.types.iter().map(|type_| &type_.name);
         let types = types.filter(|name| catalogue.cases_of(Some(name)).any(has_kind));
         let types = list(types.map(|name| link(name, name)));
         (!types.is_empty()).then(|| [(*kind).to_owned(), types])
@@ -87,14 +82,14 @@ fn by_kind(catalogue: &Catalogue) -> String {
 /// The cases of a type, or of Events. Those that need no action come first.
 fn cases(catalogue: &Catalogue, type_: Option<&str>, status_title: &str) -> String {
     let mut cases = Vec::from_iter(catalogue.cases_of(type_));
-    cases.sort_by_key(|case| (!case.fix.is_empty(), &case.reason));
-    let rows = cases.iter().map(|case| {
+    cases.sort_by_key(|(reason, case)| (!case.fix.is_empty(), *reason));
+    let rows = cases.iter().map(|(reason, case)| {
         [
-            code(&case.reason),
-            case.status.clone(),
-            case.kinds.join(", "),
-            case.meaning.clone(),
-            case.fix.clone(),
+            code(reason.as_str()),
+            case.status.to_owned(),
+            case.kinds.to_owned(),
+            case.meaning.to_owned(),
+            case.fix.to_owned(),
         ]
     });
     table(
@@ -105,10 +100,10 @@ fn cases(catalogue: &Catalogue, type_: Option<&str>, status_title: &str) -> Stri
 
 fn by_reason(catalogue: &Catalogue) -> String {
     let mut links: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for case in &catalogue.cases {
-        let heading = case.type_.as_deref().unwrap_or("Events");
+    for (reason, case) in &catalogue.cases {
+        let heading = case.type_.unwrap_or("Events");
         links
-            .entry(&case.reason)
+            .entry(reason.as_str())
             .or_default()
             .push(link(heading, heading));
     }

@@ -2,8 +2,7 @@
 
 use crate::help::{Flag, Help};
 use crate::markdown::{code, head, link, list, plain, table};
-use crate::source::{Item, Source};
-use crate::tokens::{Class, starts_with};
+use crate::source::{Item, Literal, Source};
 
 /// The commands that no other command lists in its help, each with the file that defines its parser.
 pub const ROOTS: [(&str, &str); 4] = [
@@ -145,22 +144,13 @@ pub(crate) fn hidden_flags(source: &Source) -> Vec<[String; 5]> {
     let program = folders
         .filter(|(folder, _)| source.path.starts_with(folder))
         .max_by_key(|(folder, _)| folder.len());
-    let items = source.items();
-    let rows = items
-        .iter()
-        .filter(|item| is_hidden_flag(item))
+    let rows = source
+        .items(HIDE)
+        .into_iter()
+        .filter(is_hidden_flag)
         .map(|item| {
-            let setting = |name: &str| {
-                let found = item
-                    .tokens
-                    .windows(3)
-                    .find(|three| starts_with(three, &[name, "="]));
-                found.map(|three| three[2].text.clone())
-            };
-            let field = item.tokens.windows(2).find(|two| two[1].is(":"));
-            let long = setting("long")
-                .or_else(|| Some(field?[0].text.replace('_', "-")))
-                .unwrap_or_default();
+            let setting = |name: &str| item.setting("arg", name);
+            let long = setting("long").unwrap_or_else(|| item.name.replace('_', "-"));
             [
                 code(&format!("--{long}")),
                 code(program.map_or("", |(_, program)| program)),
@@ -176,53 +166,46 @@ pub(crate) fn hidden_flags(source: &Source) -> Vec<[String; 5]> {
     rows.collect()
 }
 
-const HIDE: [&str; 3] = ["hide", "=", "true"];
+const HIDE: &str = "hide = true";
 
-fn is_hidden_flag(item: &Item<'_>) -> bool {
-    starts_with(item.tokens, &["#", "[", "arg"])
-        && item
-            .tokens
-            .windows(3)
-            .any(|three| starts_with(three, &HIDE))
+fn is_hidden_flag(item: &Item) -> bool {
+    is_hidden(item, "arg") && !item.summary.is_empty()
+}
+
+fn is_hidden(item: &Item, attribute: &str) -> bool {
+    item.setting(attribute, "hide").as_deref() == Some("true")
 }
 
 /// The ways in which a file defines a setting that neither a help nor `page` shows.
 fn omissions(source: &Source, page: &str) -> Vec<String> {
     let mut problems = Vec::new();
     let path = &source.path;
-    let attributes = source.tokens.split(|token| token.is("#"));
-    let mut derives = attributes.filter(|tokens| starts_with(tokens, &["[", "derive"]));
-    let has_parser = derives.any(|tokens| {
-        tokens
-            .iter()
-            .take_while(|token| !token.is("]"))
-            .any(|token| token.is("Parser"))
-    });
+    let has_parser = source
+        .items("Parser")
+        .iter()
+        .any(|item| item.derives("Parser"));
     if has_parser && ROOTS.iter().all(|(_, file)| file != path) {
         problems.push(format!(
             "{path}: add the command of this parser to ROOTS in perf/tools/reference/src/flags.rs"
         ));
     }
-    let hidden = source
-        .tokens
-        .windows(3)
-        .filter(|three| starts_with(three, &HIDE));
-    if hidden.count() != hidden_flags(source).len() {
+    let is_omitted = |item: &Item| {
+        let mut attributes = ["arg", "clap", "command", "value"].into_iter();
+        attributes.any(|attribute| is_hidden(item, attribute)) && !is_hidden_flag(item)
+    };
+    if source.items(HIDE).iter().any(is_omitted) {
         problems.push(format!(
             "{path}: only a flag with a doc comment can be hidden, because the page lists the flag"
         ));
     }
-    for token in source
-        .tokens
-        .iter()
-        .filter(|token| token.class == Class::Text)
+    for Literal {
+        place, text: name, ..
+    } in source.literals("SHARDWAY_")
     {
-        let is_name = token
-            .text
+        let is_name = name
             .chars()
             .all(|character| matches!(character, 'A'..='Z' | '0'..='9' | '_'));
-        if is_name && token.text.starts_with("SHARDWAY_") && !page.contains(&code(&token.text)) {
-            let (place, name) = (source.place(token), &token.text);
+        if is_name && name.starts_with("SHARDWAY_") && !page.contains(&code(&name)) {
             problems.push(format!("{place}: no flag has the variable {name}; rebuild the programs, or add the variable to VARIABLES in perf/tools/reference/src/flags.rs"));
         }
     }

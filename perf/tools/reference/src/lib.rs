@@ -4,7 +4,8 @@
 //! ```text
 //! CRDs of the chart ---------------------------> crds
 //! programs --help --> help --------------------> flags
-//! Rust sources --> tokens --> source (items) --> flags (hidden ones), conditions, annotations
+//! Rust sources --> source (items, literals) ---> flags (hidden ones), conditions, annotations
+//! `api::condition::Reason` --> cases ----------> conditions
 //! all of these, and the chart's schema --------> names, which each release must keep
 //! ```
 //!
@@ -12,9 +13,9 @@
 //! - A page depends only on the checkout. All modules are pure; the tests read the files and run the programs.
 //! - A name in production code that a page lacks is an error, and so is a documented name that the code does not use.
 //!
-//! The modules [`conditions`] and [`annotations`] describe the doc comments that they read.
+//! The module [`annotations`] describes the doc comments that it reads.
 //!
-//! The crate deliberately does not link our other crates: most names are private constants or literals, and only the source text has
+//! The crate deliberately links none of our crates except `api`: most names are private constants or literals, and only the source text has
 //! their comments. So the crate cannot know whether a comment is true, or see a name that the code assembles from arbitrary parts.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))] // a failed unwrap is a failed test
@@ -27,7 +28,6 @@ pub mod help;
 mod markdown;
 pub mod names;
 mod source;
-mod tokens;
 
 pub use source::{Source, without_test_modules};
 

@@ -3,12 +3,12 @@
 //! The lines of each release are recorded, and a test fails if today's product lacks one. So a change of their form must record them again.
 
 use anyhow::Context;
+use api::condition::Reason;
 use serde_json::Value;
 
-use crate::conditions::literals::candidates;
 use crate::flags::hidden_flags;
 use crate::help::Help;
-use crate::source::Source;
+use crate::source::{Literal, Source};
 
 /// The file that declares all metrics.
 const METRICS_FILE: &str = "api/support/telemetry/src/names.rs";
@@ -37,18 +37,32 @@ pub fn of_help(help: &Help) -> Vec<String> {
     names
 }
 
-/// Metrics, condition types and reasons, and the flags and variables that no help lists.
+/// Today's reasons, also those that the manual lacks because Shardway does not write them.
+pub fn of_reasons() -> impl Iterator<Item = String> {
+    Reason::ALL.iter().map(|reason| format!("reason {reason}"))
+}
+
+/// The condition types and reasons in the text of `docs/reference/conditions.md`.
+pub fn of_conditions(page: &str) -> impl Iterator<Item = String> {
+    let names = page.lines().filter_map(|line| {
+        let reason = || Some(line.strip_prefix("| `")?.split_once('`')?.0);
+        line.strip_prefix("### ").or_else(reason)
+    });
+    names.map(|name| format!("reason {name}"))
+}
+
+/// Metrics, and the flags and variables that no help lists.
 pub fn of_sources(sources: &[Source]) -> Vec<String> {
-    let mut names = Vec::from_iter(candidates(sources).map(|word| format!("reason {word}")));
+    let mut names = Vec::new();
     for source in sources {
         for [flag, program, ..] in hidden_flags(source) {
             names.push(format!("flag {program} {flag}").replace('`', ""));
         }
-        for (at, token) in source.literals() {
-            let text = &token.text;
-            if source.path == METRICS_FILE && source.tokens[at - 1].is("=") {
-                names.push(format!("metric {text}"));
-            }
+        if source.path == METRICS_FILE {
+            let metrics = source.assigned_literals().into_iter();
+            names.extend(metrics.map(|name| format!("metric {name}")));
+        }
+        for Literal { text, .. } in source.literals("SHARDWAY_") {
             let is_name = |rest: &str| {
                 !rest.is_empty()
                     && rest

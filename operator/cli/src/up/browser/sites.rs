@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, Kind, ObjectKey};
 use http::Uri;
 use operator_translate::hostname::covers;
@@ -131,10 +131,10 @@ impl Sites {
 
 /// Whether no listener accepts a route, whatever its rules are.
 fn is_detached(status: &Value) -> bool {
-    const REASONS: [&str; 3] = [
-        reasons::NO_MATCHING_PARENT,
-        reasons::NO_MATCHING_LISTENER_HOSTNAME,
-        reasons::NOT_ALLOWED_BY_LISTENERS,
+    const REASONS: [Reason; 3] = [
+        Reason::NoMatchingParent,
+        Reason::NoMatchingListenerHostname,
+        Reason::NotAllowedByListeners,
     ];
     let has_no_listener = |parent: &Value| {
         conditions(parent)

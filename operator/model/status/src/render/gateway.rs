@@ -1,6 +1,6 @@
 //! The status of a Gateway.
 
-use api::condition::{messages, reasons, types};
+use api::condition::{Reason, messages, types};
 use operator_translate::status::{Condition, GatewayStatus, is_true};
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ pub fn gateway_status(status: &GatewayStatus, facts: &GatewayFacts, generation: 
     conditions.extend(gateway.addresses_assigned());
     if gateway.is_accepted() && listeners.unavailable_count() > 0 {
         let message = "some listeners cannot be served; see their conditions";
-        let (type_, reason) = (types::ACCEPTED, reasons::LISTENERS_NOT_VALID);
+        let (type_, reason) = (types::ACCEPTED, Reason::ListenersNotValid);
         let accepted = Condition::yes(type_, reason, message, generation);
         replace(&mut conditions, accepted);
     }
@@ -72,19 +72,19 @@ impl Gateway<'_> {
         let listeners = &self.listeners;
         let facts = listeners.facts;
         if !self.is_accepted() {
-            return listeners.not_programmed(reasons::INVALID, "the Gateway is not accepted");
+            return listeners.not_programmed(Reason::Invalid, "the Gateway is not accepted");
         }
         if let Some((reason, message)) = &facts.not_placed {
-            return listeners.not_programmed(reason, message.clone());
+            return listeners.not_programmed(*reason, message.clone());
         }
         let servable = listeners.servable_count() + self.status.servable_in_sets;
         if servable > 0 && facts.has_service && facts.addresses.is_empty() {
-            return listeners.not_programmed(reasons::ADDRESS_NOT_ASSIGNED, no_address_yet());
+            return listeners.not_programmed(Reason::AddressNotAssigned, no_address_yet());
         }
         if servable == listeners.unavailable_count() {
             let reason = match facts.ports.values().any(|port| port.is_address_unusable) {
-                true => reasons::ADDRESS_NOT_USABLE,
-                false => reasons::INVALID,
+                true => Reason::AddressNotUsable,
+                false => Reason::Invalid,
             };
             let message = "no listener can be served; see the conditions of the listeners";
             return listeners.not_programmed(reason, message);
@@ -107,7 +107,7 @@ impl Gateway<'_> {
         if let Some(message) = facts.partially_assigned.clone() {
             return Some(Condition::no(
                 types::ADDRESSES_ASSIGNED,
-                reasons::PARTIALLY_ASSIGNED,
+                Reason::PartiallyAssigned,
                 message,
                 generation,
             ));
@@ -117,12 +117,12 @@ impl Gateway<'_> {
             None => (facts.has_service && facts.addresses.is_empty()).then(no_address_yet),
         };
         if let Some(message) = not_assigned {
-            let (type_, reason) = (types::ADDRESSES_ASSIGNED, reasons::NOT_ASSIGNED);
+            let (type_, reason) = (types::ADDRESSES_ASSIGNED, Reason::NotAssigned);
             return Some(Condition::no(type_, reason, message, generation));
         }
         let addresses = facts.addresses.iter();
         let addresses: Vec<&str> = addresses.map(|address| address.value.as_str()).collect();
-        let (type_, reason) = (types::ADDRESSES_ASSIGNED, reasons::ADDRESSES_ASSIGNED);
+        let (type_, reason) = (types::ADDRESSES_ASSIGNED, Reason::AddressesAssigned);
         (!addresses.is_empty())
             .then(|| Condition::yes(type_, reason, addresses.join(", "), generation))
     }

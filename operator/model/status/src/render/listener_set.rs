@@ -1,6 +1,6 @@
 //! The status of a ListenerSet.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use operator_translate::status::{Condition, ListenerSetStatus, condition};
 use serde_json::{Value, json};
 
@@ -31,11 +31,11 @@ fn programmed(status: &ListenerSetStatus, listeners: &Listeners<'_>) -> Conditio
         return listeners.not_programmed(accepted.reason, message);
     }
     if let Some((_, message)) = &listeners.facts.not_placed {
-        return listeners.not_programmed(reasons::PARENT_NOT_PROGRAMMED, message.clone());
+        return listeners.not_programmed(Reason::ParentNotProgrammed, message.clone());
     }
     if listeners.servable_count() == listeners.unavailable_count() {
         let message = "no listener can be served; see the conditions of the listeners";
-        return listeners.not_programmed(reasons::LISTENERS_NOT_VALID, message);
+        return listeners.not_programmed(Reason::ListenersNotValid, message);
     }
     // With the revision, each change of the Gateway would write the statuses of all its ListenerSets.
     listeners.all_programmed("the ListenerSet")

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{PortKey, Revision};
 use operator_translate::status::{Condition, ListenerStatus, condition, is_true};
 use serde_json::Value;
@@ -58,7 +58,7 @@ impl Listeners<'_> {
         let listeners = self.statuses.iter().map(|listener| {
             let mut status = listener.clone();
             if let Some(message) = self.unavailable(listener) {
-                let (type_, reason) = (types::ACCEPTED, reasons::PORT_UNAVAILABLE);
+                let (type_, reason) = (types::ACCEPTED, Reason::PortUnavailable);
                 let accepted = Condition::no(type_, reason, message.to_owned(), self.generation);
                 replace(&mut status.conditions, accepted);
             }
@@ -66,7 +66,7 @@ impl Listeners<'_> {
                 .http3_port(listener)
                 .and_then(|port| port.unavailable.clone())
             {
-                let (type_, reason) = (types::HTTP3_OMITTED, reasons::PORT_UNAVAILABLE);
+                let (type_, reason) = (types::HTTP3_OMITTED, Reason::PortUnavailable);
                 status
                     .conditions
                     .push(Condition::yes(type_, reason, message, self.generation));
@@ -82,12 +82,12 @@ impl Listeners<'_> {
             let conflict = condition(&listener.conditions, types::CONFLICTED);
             let is_conflicted = is_true(&listener.conditions, types::CONFLICTED);
             let conflict = conflict.filter(|_| is_conflicted);
-            let reason = conflict.map_or(reasons::INVALID, |conflict| conflict.reason);
+            let reason = conflict.map_or(Reason::Invalid, |conflict| conflict.reason);
             return self.not_programmed(reason, "the listener cannot be served");
         }
         let refs = condition(&listener.conditions, types::RESOLVED_REFS);
-        if let Some(refs) = refs.filter(|refs| refs.reason == reasons::PENDING) {
-            return self.not_programmed(reasons::PENDING, refs.message.clone());
+        if let Some(refs) = refs.filter(|refs| refs.reason == Reason::Pending) {
+            return self.not_programmed(Reason::Pending, refs.message.clone());
         }
         if !self.is_served() {
             let written = self.facts.before_rollout["listeners"].as_array();
@@ -115,13 +115,13 @@ impl Listeners<'_> {
     }
 
     pub(super) fn is_programmed(&self, message: String) -> Condition {
-        let (type_, reason) = (types::PROGRAMMED, reasons::PROGRAMMED);
+        let (type_, reason) = (types::PROGRAMMED, Reason::Programmed);
         Condition::yes(type_, reason, message, self.generation)
     }
 
     pub(super) fn not_programmed(
         &self,
-        reason: &'static str,
+        reason: Reason,
         message: impl Into<Cow<'static, str>>,
     ) -> Condition {
         Condition::no(types::PROGRAMMED, reason, message, self.generation)
@@ -136,7 +136,7 @@ impl Listeners<'_> {
         let programmed = conditions.find(|old| old["type"] == types::PROGRAMMED);
         let is_progressing = self.facts.committed != Revision(0) && self.facts.waiting.is_none();
         self.kept(programmed.filter(|_| is_progressing))
-            .unwrap_or_else(|| self.not_programmed(reasons::PENDING, self.waiting()))
+            .unwrap_or_else(|| self.not_programmed(Reason::Pending, self.waiting()))
     }
 
     /// A written `Programmed`, if it is True for this generation.
@@ -145,7 +145,7 @@ impl Listeners<'_> {
             old["status"] == "True" && old["observedGeneration"] == self.generation
         })?;
         let message = old["message"].as_str().unwrap_or_default().to_owned();
-        Some(self.programmed_with_reason(old["reason"] == reasons::PARTIAL, message))
+        Some(self.programmed_with_reason(old["reason"] == Reason::Partial, message))
     }
 
     /// Why the newest revision is not served yet.
@@ -171,7 +171,7 @@ impl Listeners<'_> {
         if shards.total() == 0 {
             return self.kept(inherited.as_ref()).unwrap_or_else(|| {
                 let message = format!("no shard has acknowledged revision {propagated} yet");
-                self.not_programmed(reasons::PENDING, message)
+                self.not_programmed(Reason::Pending, message)
             });
         }
         let (serving, note) = (super::names(&shards.serving), super::missing_note(shards));
@@ -182,9 +182,9 @@ impl Listeners<'_> {
     /// `Programmed` stays True if shards are missing, because tools remove DNS records of Gateways that are not programmed.
     fn programmed_with_reason(&self, is_partial: bool, message: String) -> Condition {
         let reason = if is_partial {
-            reasons::PARTIAL
+            Reason::Partial
         } else {
-            reasons::PROGRAMMED
+            Reason::Programmed
         };
         Condition {
             reason,

@@ -1,7 +1,7 @@
 //! The status of a route.
 
 use api::condition::messages::Propagation;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use operator_translate::status::{Condition, ParentStatus, RouteStatus, condition, is_true};
 use serde_json::{Value, json};
 
@@ -27,8 +27,8 @@ fn parent_status(parent: &ParentStatus, facts: ParentFacts) -> Value {
     let is_unknown = facts.shards.total() == 0;
     let still_holds = |old: &Value| {
         old["observedGeneration"] == propagated["observedGeneration"]
-            && propagated["reason"] != reasons::INVALID
-            && (is_complete(old) || old["reason"] == reasons::PARTIAL && is_unknown)
+            && propagated["reason"] != Reason::Invalid
+            && (is_complete(old) || old["reason"] == Reason::Partial && is_unknown)
     };
     let inherited = facts.inherited.filter(still_holds);
     if let Some(conditions) = status["conditions"].as_array_mut() {
@@ -77,7 +77,7 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
     if let Some(newest) = partially.filter(|of| of.observed_generation > generation) {
         return Condition::no(
             types::PROPAGATED,
-            reasons::INVALID,
+            Reason::Invalid,
             newest.message.clone(),
             newest.observed_generation,
         );
@@ -87,12 +87,12 @@ fn propagated(parent: &ParentStatus, facts: &ParentFacts) -> Condition {
             "not accepted: {}",
             accepted.map_or("", |accepted| &accepted.message)
         );
-        return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);
+        return Condition::no(types::PROPAGATED, Reason::Invalid, message, generation);
     }
     let Some(revision) = facts.revision.filter(|_| parent.served) else {
         let cause = accepted.map_or("", |accepted| &accepted.message);
         let message = format!("the Gateway serves no rule of this generation: {cause}");
-        return Condition::no(types::PROPAGATED, reasons::INVALID, message, generation);
+        return Condition::no(types::PROPAGATED, Reason::Invalid, message, generation);
     };
     rollout_condition(revision, facts, generation)
 }
@@ -106,7 +106,7 @@ pub fn rollout_condition(
     if !facts.propagated || facts.shards.total() == 0 {
         let message = facts.waiting.clone();
         let message = message.unwrap_or_else(|| format!("revision {revision} is being rolled out"));
-        return Condition::no(types::PROPAGATED, reasons::WAITING, message, generation);
+        return Condition::no(types::PROPAGATED, Reason::Waiting, message, generation);
     }
     let figures = Propagation {
         serving: facts.shards.serving.len(),
@@ -116,12 +116,12 @@ pub fn rollout_condition(
     };
     if figures.serving < figures.total {
         let message = format!("{figures}{}", super::missing_note(&facts.shards));
-        return Condition::no(types::PROPAGATED, reasons::PARTIAL, message, generation);
+        return Condition::no(types::PROPAGATED, Reason::Partial, message, generation);
     }
     let message = Propagation {
         took_ms: facts.took_ms,
         ..figures
     }
     .to_string();
-    Condition::yes(types::PROPAGATED, reasons::PROPAGATED, message, generation)
+    Condition::yes(types::PROPAGATED, Reason::Propagated, message, generation)
 }

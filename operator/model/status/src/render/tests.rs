@@ -2,7 +2,7 @@
 use api::GatewayKey;
 use operator_objects::spec::ParentRef;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use operator_translate::status::{
     Condition, GatewayStatus, ListenerSetStatus, ListenerStatus, ParentStatus, RouteStatus,
 };
@@ -33,8 +33,8 @@ fn found(conditions: &Value, type_: &str) -> Option<(String, String)> {
     Some((text("status"), text("reason")))
 }
 
-fn pair(status: &str, reason: &str) -> Option<(String, String)> {
-    Some((status.to_owned(), reason.to_owned()))
+fn pair(status: &str, reason: Reason) -> Option<(String, String)> {
+    Some((status.to_owned(), reason.to_string()))
 }
 
 #[test]
@@ -53,16 +53,16 @@ fn a_generation_that_is_not_accepted_is_not_propagated_even_if_an_older_one_is_s
         let value = route_status(&status, facts);
         found(&value["parents"][0]["conditions"], types::PROPAGATED)
     };
-    let yes = Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "yes", 2);
-    assert_eq!(of(yes), pair("True", reasons::PROPAGATED));
-    let no = Condition::no(types::ACCEPTED, reasons::UNSUPPORTED_VALUE, "no", 2);
-    assert_eq!(of(no), pair("False", reasons::INVALID));
+    let yes = Condition::yes(types::ACCEPTED, Reason::Accepted, "yes", 2);
+    assert_eq!(of(yes), pair("True", Reason::Propagated));
+    let no = Condition::no(types::ACCEPTED, Reason::UnsupportedValue, "no", 2);
+    assert_eq!(of(no), pair("False", Reason::Invalid));
 }
 
 #[test]
 fn addresses_assigned_is_not_set_before_the_gateway_is_placed() {
     let status = GatewayStatus {
-        conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 2)],
+        conditions: vec![Condition::yes(types::ACCEPTED, Reason::Accepted, "", 2)],
         ..GatewayStatus::default()
     };
     let of = |facts: &GatewayFacts| {
@@ -72,10 +72,10 @@ fn addresses_assigned_is_not_set_before_the_gateway_is_placed() {
     let mut facts = GatewayFacts::default();
     assert_eq!(of(&facts), None);
     facts.addresses = vec![StatusAddress::ip("127.1.0.1".parse().unwrap())];
-    assert_eq!(of(&facts), pair("True", reasons::ADDRESSES_ASSIGNED));
+    assert_eq!(of(&facts), pair("True", Reason::AddressesAssigned));
     facts.addresses.clear();
-    facts.not_placed = Some((reasons::ADDRESS_NOT_USABLE, "taken".into()));
-    assert_eq!(of(&facts), pair("False", reasons::NOT_ASSIGNED));
+    facts.not_placed = Some((Reason::AddressNotUsable, "taken".into()));
+    assert_eq!(of(&facts), pair("False", Reason::NotAssigned));
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn the_message_of_propagated_survives_a_restart_until_the_generation_changes() {
     let inherited = json!({"type": "Propagated", "status": "True", "observedGeneration": 3,
         "reason": "Propagated", "message": "2/2 shards, revision 5, 4 ms"});
     let message = |generation, propagated| {
-        let accepted = Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", generation);
+        let accepted = Condition::yes(types::ACCEPTED, Reason::Accepted, "", generation);
         let status = RouteStatus {
             parents: vec![parent(accepted)],
         };
@@ -106,7 +106,7 @@ fn the_message_of_propagated_survives_a_restart_until_the_generation_changes() {
 #[test]
 fn the_reason_of_programmed_is_that_of_the_missing_address() {
     let status = GatewayStatus {
-        conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1)],
+        conditions: vec![Condition::yes(types::ACCEPTED, Reason::Accepted, "", 1)],
         ..GatewayStatus::default()
     };
     let reason = |facts: &GatewayFacts| {
@@ -114,7 +114,7 @@ fn the_reason_of_programmed_is_that_of_the_missing_address() {
         found(&status["conditions"], types::PROGRAMMED)
     };
     let mut facts = GatewayFacts::default();
-    for wanted in [reasons::ADDRESS_NOT_ASSIGNED, reasons::NO_RESOURCES] {
+    for wanted in [Reason::AddressNotAssigned, Reason::NoResources] {
         facts.not_placed = Some((wanted, "no".into()));
         assert_eq!(reason(&facts), pair("False", wanted));
     }
@@ -124,12 +124,12 @@ fn the_reason_of_programmed_is_that_of_the_missing_address() {
         .entry(PortKey::tcp(80))
         .or_default()
         .is_address_unusable = true;
-    assert_eq!(reason(&facts), pair("False", reasons::ADDRESS_NOT_USABLE));
+    assert_eq!(reason(&facts), pair("False", Reason::AddressNotUsable));
 }
 
 fn gateway_with_a_listener() -> GatewayStatus {
     GatewayStatus {
-        conditions: vec![Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1)],
+        conditions: vec![Condition::yes(types::ACCEPTED, Reason::Accepted, "", 1)],
         listeners: vec![ListenerStatus {
             name: "http".into(),
             supported_kinds: Vec::new(),
@@ -163,8 +163,8 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
     assert_eq!(
         of(&facts),
         (
-            pair("False", reasons::ADDRESS_NOT_ASSIGNED),
-            pair("False", reasons::NOT_ASSIGNED),
+            pair("False", Reason::AddressNotAssigned),
+            pair("False", Reason::NotAssigned),
             json!([])
         )
     );
@@ -179,18 +179,18 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
     assert_eq!(
         of(&facts),
         (
-            pair("True", reasons::PROGRAMMED),
-            pair("True", reasons::ADDRESSES_ASSIGNED),
+            pair("True", Reason::Programmed),
+            pair("True", Reason::AddressesAssigned),
             given.clone()
         )
     );
     // One of two addresses cannot be assigned.
-    facts.not_placed = Some((reasons::ADDRESS_NOT_USABLE, "192.0.2.1 is not ours".into()));
+    facts.not_placed = Some((Reason::AddressNotUsable, "192.0.2.1 is not ours".into()));
     assert_eq!(
         of(&facts),
         (
-            pair("False", reasons::ADDRESS_NOT_USABLE),
-            pair("False", reasons::NOT_ASSIGNED),
+            pair("False", Reason::AddressNotUsable),
+            pair("False", Reason::NotAssigned),
             given
         )
     );
@@ -199,7 +199,7 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
 /// An API server rejects the complete status if one field violates the schema.
 #[test]
 fn statuses_are_valid_in_the_schemas_of_the_crds() {
-    for reason in reasons::ALL {
+    for &reason in Reason::ALL {
         let time = |mut status: Value| {
             crate::keep_transition_times(None, &mut status, "2026-01-01T00:00:00Z");
             status
@@ -261,7 +261,7 @@ fn statuses_are_valid_in_the_schemas_of_the_crds() {
 
 #[test]
 fn a_listener_set_is_programmed_with_its_gateway() {
-    let listener = |conflict: Option<&'static str>| ListenerStatus {
+    let listener = |conflict: Option<Reason>| ListenerStatus {
         name: "http".into(),
         supported_kinds: Vec::new(),
         attached_routes: 0,
@@ -280,27 +280,27 @@ fn a_listener_set_is_programmed_with_its_gateway() {
         let of_listener = found(&status["listeners"][0]["conditions"], types::PROGRAMMED);
         (found(&status["conditions"], types::PROGRAMMED), of_listener)
     };
-    let yes = || Condition::yes(types::ACCEPTED, reasons::ACCEPTED, "", 1);
+    let yes = || Condition::yes(types::ACCEPTED, Reason::Accepted, "", 1);
     let mut facts = GatewayFacts {
         committed: Revision(7),
         ..GatewayFacts::default()
     };
-    let pending = pair("False", reasons::PENDING);
+    let pending = pair("False", Reason::Pending);
     assert_eq!(
         of(yes(), listener(None), &facts),
         (pending.clone(), pending)
     );
     facts.propagated = Revision(7);
-    let programmed = pair("True", reasons::PROGRAMMED);
+    let programmed = pair("True", Reason::Programmed);
     let expected = (programmed.clone(), programmed);
     facts.shards = Coverage::of([ShardId(0)], |_| true);
     assert_eq!(of(yes(), listener(None), &facts), expected);
     // The reasons are those of `Accepted` and `Conflicted`.
-    let no = Condition::no(types::ACCEPTED, reasons::LISTENERS_NOT_VALID, "", 1);
-    let conflicted = listener(Some(reasons::HOSTNAME_CONFLICT));
+    let no = Condition::no(types::ACCEPTED, Reason::ListenersNotValid, "", 1);
+    let conflicted = listener(Some(Reason::HostnameConflict));
     let expected = (
-        pair("False", reasons::LISTENERS_NOT_VALID),
-        pair("False", reasons::HOSTNAME_CONFLICT),
+        pair("False", Reason::ListenersNotValid),
+        pair("False", Reason::HostnameConflict),
     );
     assert_eq!(of(no, conflicted, &facts), expected);
 }
@@ -317,7 +317,7 @@ fn a_generation_stays_programmed_during_a_rollout_unless_it_is_stuck() {
     };
     let served = gateway_status(&status, &facts, 1);
     // Counts the conditions of the Gateway and of its listener.
-    let pending = |status: Value| status.to_string().matches(reasons::PENDING).count();
+    let pending = |status: Value| status.to_string().matches(Reason::Pending.as_str()).count();
     facts.committed = Revision(8);
     assert_eq!(pending(gateway_status(&status, &facts, 1)), 2);
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{ListenerKey, PortKey};
 use api_snapshot::config::{ClientField, Http3, ListenerProtocol, ListenerSpec, PortProtocol};
 use operator_index::Index;
@@ -63,12 +63,12 @@ impl Http3Ports {
         let udp = PortKey::udp(port.port);
         let problem = match self.delay_secs {
             None => Problem::new(
-                reasons::NOT_ALLOWED,
+                Reason::NotAllowed,
                 "the pool does not allow HTTP/3; ask the platform team to set spec.http3 of the ShardPool to Allowed",
             ),
             // Each client would have the address of the load balancer, which an allowlist can contain.
             Some(_) if has_proxy_protocol => Problem::new(
-                reasons::PROTOCOL_CONFLICT,
+                Reason::ProtocolConflict,
                 "QUIC has no PROXY header, so shards would not know the client IP; disable proxyProtocol or http3 in a ClientPolicy",
             ),
             Some(_)
@@ -79,7 +79,7 @@ impl Http3Ports {
                     "a UDP listener has port {}; give it another port, or disable http3 in a ClientPolicy",
                     port.port
                 );
-                Problem::new(reasons::PROTOCOL_CONFLICT, message)
+                Problem::new(Reason::ProtocolConflict, message)
             }
             Some(delay_secs) => {
                 *field = Some(ClientField::Http3(Http3 {
@@ -122,7 +122,7 @@ impl Http3Ports {
             (false, _) => "HTTP/3 needs TLS 1.3; remove tls.maxVersion from the ClientPolicy",
             (true, false) => "alpn of the ClientPolicy lacks h3; add it",
         };
-        Some(Err(Problem::new(reasons::PROTOCOL_CONFLICT, message)))
+        Some(Err(Problem::new(Reason::ProtocolConflict, message)))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api_snapshot::config::Cors;
 use operator_objects::spec;
 
@@ -14,7 +14,7 @@ use crate::problem::Problem;
 /// The first invalid value. The schema rejects nearly all, but the schema of another CRD version may permit them.
 pub(super) fn cors(of: &spec::Cors, at: &dyn Display) -> Result<Cors, Problem> {
     of.validated().map_err(|problem| Problem {
-        reason: reasons::UNSUPPORTED_VALUE,
+        reason: Reason::UnsupportedValue,
         ..problem.below(at)
     })
 }

@@ -2,7 +2,7 @@
 
 use std::mem::discriminant;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::path::normalise;
 use api::{Kind, RouteKind};
 use api_snapshot::config::{AuthProtocol, BUFFERED_BYTES_MAX, ExternalAuth, Filter, ValuePattern};
@@ -113,7 +113,7 @@ fn route_filter(
 ) -> Result<Filter, Problem> {
     let invalid = |message: String| {
         Problem::new(
-            reasons::INVALID_FILTER,
+            Reason::InvalidFilter,
             format!("{message}; its requests get status 500"),
         )
     };
@@ -128,7 +128,7 @@ fn route_filter(
     }
     let key = Kind::RouteFilter.object(context.from.namespace, name);
     let object = context.view.route_filter(&key).ok_or_else(|| {
-        let missing = missing_object(context.view, reasons::INVALID_FILTER, &key);
+        let missing = missing_object(context.view, Reason::InvalidFilter, &key);
         Problem {
             text: invalid(missing.text).text,
             ..missing

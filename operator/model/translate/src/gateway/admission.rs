@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, ListenerOwner};
 use api_snapshot::tenancy::Sharing;
 use operator_index::Index;
@@ -87,7 +87,7 @@ impl<'a> Admission<'a> {
                 "Ingresses need a shared address, and GatewayClass {} has none; ask the platform team",
                 gateway.class_name
             );
-            return Err((Problem::new(reasons::INVALID_PARAMETERS, message), None));
+            return Err((Problem::new(Reason::InvalidParameters, message), None));
         }
         let wants_certificate = owner == ListenerOwner::Gateway
             && !is_ingress_host
@@ -135,7 +135,7 @@ impl<'a> Admission<'a> {
     pub(super) fn address_problem(&self, gateway: &Gateway) -> Option<Problem> {
         let message = "the Gateways of this class share one address; remove the field";
         (self.front.is_some() && !gateway.addresses.is_empty())
-            .then(|| Problem::new(reasons::UNSUPPORTED_ADDRESS, message).at("spec.addresses"))
+            .then(|| Problem::new(Reason::UnsupportedAddress, message).at("spec.addresses"))
     }
 
     /// The Gateway, with the generated name in each listener without a hostname.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{CertificateKey, Kind};
 use api_snapshot::facts::Certificate;
 use operator_index::Index;
@@ -31,7 +31,7 @@ pub(super) fn client_certificate(
         return Ok(None);
     };
     let from = RefFrom::new(Kind::Gateway, &gateway.meta);
-    let reason = reasons::INVALID_CLIENT_CERTIFICATE_REF;
+    let reason = Reason::InvalidClientCertificateRef;
     let key = resolve_secret(view, from, secret, reason).map_err(|problem| problem.at(FIELD))?;
     if view.is_unread(&Kind::Secret.object(&key.namespace, &key.name)) {
         return Ok(Some((key, None)));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Kind, ListenerOwner, TrustBundleKey};
 use api_snapshot::config::{ClientValidation, ListenerProtocol};
 use operator_index::Index;
@@ -33,7 +33,7 @@ pub(super) fn add_client_validation(
             continue;
         };
         let trust = ports.entry(port).or_insert_with(|| {
-            let invalid_kind = reasons::INVALID_CA_CERTIFICATE_KIND;
+            let invalid_kind = Reason::InvalidCACertificateKind;
             resolve_trust(view, from, &validation.ca_refs, &at, invalid_kind)
         });
         let is_own = listener.source.owner == ListenerOwner::Gateway;
@@ -54,7 +54,7 @@ pub(super) fn add_client_validation(
         if !trust.can_trust && listener.refused.is_none() {
             let problems = join_problems(&problems);
             let message = format!("no certificate of a client can be valid: {problems}");
-            let problem = Problem::new(reasons::NO_VALID_CA_CERTIFICATE, message);
+            let problem = Problem::new(Reason::NoValidCACertificate, message);
             listener.refused = Some(problem);
         }
         // First, because a condition has the reason of the first problem.

@@ -1,6 +1,6 @@
 //! Conditions of a Gateway or ListenerSet and its listeners.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::config::ListenerProtocol;
 use operator_objects::spec::Gateway;
 
@@ -15,7 +15,7 @@ pub(super) fn insecure_validation(gateway: &Gateway) -> Option<Condition> {
     validations.any(|of| of.allows_insecure).then(|| {
         Condition::yes(
             types::INSECURE_FRONTEND_VALIDATION_MODE,
-            reasons::CONFIGURATION_CHANGED,
+            Reason::ConfigurationChanged,
             "spec.tls.frontend: mode AllowInsecureFallback accepts clients without a valid certificate",
             gateway.meta.generation,
         )
@@ -32,7 +32,7 @@ pub(super) fn accepted(
     let generation = gateway.meta.generation;
     let is_accepted = |listener: &ListenerStatus| is_true(&listener.conditions, types::ACCEPTED);
     let mut condition = accepted_listeners(own, is_accepted, generation);
-    if condition.reason != reasons::ACCEPTED {
+    if condition.reason != Reason::Accepted {
         if attached_listener_sets > 0 {
             condition.status = ConditionStatus::True;
         }
@@ -49,7 +49,7 @@ pub(super) fn accepted(
             gateway.class_name
         ));
     }
-    Condition::yes(types::ACCEPTED, reasons::ACCEPTED, message, generation)
+    Condition::yes(types::ACCEPTED, Reason::Accepted, message, generation)
 }
 
 /// `Accepted` of a Gateway or ListenerSet according to its listeners: True if at least one `is_valid`.
@@ -62,7 +62,7 @@ pub(super) fn accepted_listeners(
     let (valid, invalid): (Vec<_>, Vec<_>) = own.statuses.iter().partition(|one| is_valid(one));
     if invalid.is_empty() {
         let message = "all listeners are accepted";
-        return Condition::yes(type_, reasons::ACCEPTED, message, generation);
+        return Condition::yes(type_, Reason::Accepted, message, generation);
     }
     let problems = invalid.into_iter().map(|listener| {
         let mut known = own.invalid.iter();
@@ -76,7 +76,7 @@ pub(super) fn accepted_listeners(
     });
     let problems: Vec<String> = problems.collect();
     let problems = join(problems.iter().map(String::as_str));
-    let reason = reasons::LISTENERS_NOT_VALID;
+    let reason = Reason::ListenersNotValid;
     if valid.is_empty() {
         let message = format!("no listener is valid: {problems}");
         return Condition::no(type_, reason, message, generation);
@@ -107,7 +107,7 @@ pub(super) fn resolved_refs(
     }
     Condition::no(
         types::RESOLVED_REFS,
-        reasons::LISTENERS_NOT_RESOLVED,
+        Reason::ListenersNotResolved,
         format!(
             "references of these listeners are not resolved: {}",
             join(names)
@@ -145,7 +145,7 @@ pub(super) fn listener_conditions(
         Some(problem) => Condition::problem(types::ACCEPTED, problem, generation),
         None => Condition::yes(
             types::ACCEPTED,
-            reasons::ACCEPTED,
+            Reason::Accepted,
             "the listener is valid",
             generation,
         ),
@@ -157,7 +157,7 @@ pub(super) fn listener_conditions(
         }
         None => Condition::no(
             types::CONFLICTED,
-            reasons::NO_CONFLICTS,
+            Reason::NoConflicts,
             "the listener does not conflict with others",
             generation,
         ),
@@ -166,10 +166,10 @@ pub(super) fn listener_conditions(
     let mut conditions = vec![accepted, resolved_refs, conflicted];
     if !listener.expired.is_empty() {
         let message = join(listener.expired.iter().map(String::as_str));
-        let reason = reasons::CERTIFICATE_EXPIRED;
+        let reason = Reason::CertificateExpired;
         conditions.push(Condition::yes(types::DEGRADED, reason, message, generation));
     } else if let Some(message) = listener.name_mismatch.clone() {
-        let reason = reasons::CERTIFICATE_NAME_MISMATCH;
+        let reason = Reason::CertificateNameMismatch;
         conditions.push(Condition::yes(types::DEGRADED, reason, message, generation));
     }
     conditions

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use operator_index::Index;
 
 use crate::Settings;
@@ -47,7 +47,7 @@ pub(super) fn add_filters(
                 invalid.insert(
                     position,
                     Problem::new(
-                        reasons::INVALID_LISTENER_FILTER,
+                        Reason::InvalidListenerFilter,
                         "the filters exceed 8 KiB; use fewer headers",
                     )
                     .at("filters.requests"),
@@ -62,16 +62,16 @@ pub(super) fn add_filters(
                 Some(FilterProblem::Invalid(problem)) => {
                     invalid
                         .entry(position)
-                        .or_insert(report(reasons::INVALID_LISTENER_FILTER, problem));
+                        .or_insert(report(Reason::InvalidListenerFilter, problem));
                 }
                 Some(FilterProblem::Unresolved(problem))
-                    if problem.reason == reasons::REF_NOT_PERMITTED =>
+                    if problem.reason == Reason::RefNotPermitted =>
                 {
                     listener.unresolved.push(report(problem.reason, problem));
                 }
                 Some(FilterProblem::Unresolved(problem)) => listener
                     .unresolved
-                    .push(report(reasons::INVALID_LISTENER_FILTER_REF, problem)),
+                    .push(report(Reason::InvalidListenerFilterRef, problem)),
                 None => {}
             }
         }

@@ -1,6 +1,6 @@
 //! Translates one ListenerSet: whether its Gateway allows it, its listeners and its status.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, ListenerOwner, ListenerSetKey};
 use api_snapshot::config::ListenerSpec;
 use operator_index::Index;
@@ -66,7 +66,7 @@ fn translate(
     };
     let rejected = view.rejected(&listener_set_object(key));
     let Some(set) = view.listener_set(key) else {
-        return refused(reasons::INVALID, rejected?.message(), rejected?.generation);
+        return refused(Reason::Invalid, rejected?.message(), rejected?.generation);
     };
     let (namespace, generation) = (&set.meta.namespace, set.meta.generation);
     if !allows_namespace(
@@ -78,12 +78,12 @@ fn translate(
         let message = format!(
             "Gateway {gateway_key} does not allow ListenerSets from namespace {namespace}; see its spec.allowedListeners"
         );
-        return refused(reasons::NOT_ALLOWED, message, generation);
+        return refused(Reason::NotAllowed, message, generation);
     }
     // The Gateway's own message can contain names of objects in its namespace.
     let see_parent = || format!("Gateway {gateway_key} is not accepted; see its status");
     let Some(acceptance) = &parent.acceptance else {
-        return refused(reasons::PARENT_NOT_ACCEPTED, see_parent(), generation);
+        return refused(Reason::ParentNotAccepted, see_parent(), generation);
     };
     let owner = ListenerOwner::ListenerSet(key.clone());
     let admission =
@@ -109,7 +109,7 @@ fn translate(
     let accepted = match acceptance.is_refused {
         true => Condition::no(
             types::ACCEPTED,
-            reasons::PARENT_NOT_ACCEPTED,
+            Reason::ParentNotAccepted,
             see_parent(),
             generation,
         ),
@@ -137,7 +137,7 @@ impl ListenerSetOutput {
         message: String,
     ) -> Self {
         let generation = view.listener_set(key).map_or(0, |set| set.meta.generation);
-        let mut output = Self::refused(gateway, reasons::QUARANTINED, message, generation);
+        let mut output = Self::refused(gateway, Reason::Quarantined, message, generation);
         if let Some(last) = last {
             let closed = last.entries.iter().filter_map(|(key, listener)| {
                 let closed = ListenerSpec::closed(
@@ -159,12 +159,7 @@ impl ListenerSetOutput {
         output
     }
 
-    fn refused(
-        gateway: &GatewayKey,
-        reason: &'static str,
-        message: String,
-        generation: i64,
-    ) -> Self {
+    fn refused(gateway: &GatewayKey, reason: Reason, message: String, generation: i64) -> Self {
         let conditions = vec![Condition::no(types::ACCEPTED, reason, message, generation)];
         Self {
             group: ListenerGroup::default(),
@@ -181,6 +176,6 @@ impl ListenerSetOutput {
 /// after the listener for its challenge works. One that may not refer to its Secret does not.
 fn is_valid(listener: &crate::status::ListenerStatus) -> bool {
     let refs = condition(&listener.conditions, types::RESOLVED_REFS);
-    let is_forbidden = refs.is_some_and(|refs| refs.reason == reasons::REF_NOT_PERMITTED);
+    let is_forbidden = refs.is_some_and(|refs| refs.reason == Reason::RefNotPermitted);
     is_true(&listener.conditions, types::ACCEPTED) && (listener.servable || !is_forbidden)
 }

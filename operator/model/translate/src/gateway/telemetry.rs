@@ -1,6 +1,6 @@
 //! The XTelemetryPolicy of a Gateway. A mistake in it stops only the spans. Source: GEP-4768.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::problem;
 use api::{GatewayKey, Kind, ObjectKey, RouteKind};
 use api_snapshot::config::{AttributeSource, SPAN_ATTRIBUTES, Tracing};
@@ -76,13 +76,13 @@ pub(super) fn apply(
     let conditions = vec![
         condition(
             types::ACCEPTED,
-            reasons::ACCEPTED,
+            Reason::Accepted,
             "the policy applies",
             invalid,
         ),
         condition(
             types::RESOLVED_REFS,
-            reasons::RESOLVED_REFS,
+            Reason::ResolvedRefs,
             "all references are resolved",
             unresolved,
         ),

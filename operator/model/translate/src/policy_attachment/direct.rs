@@ -1,6 +1,6 @@
 //! The kinds that are not inherited or merged. Source: GEP-713, "Direct" policies.
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Kind, ObjectKey};
 use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{Object, PolicyTargetRef};
@@ -42,7 +42,7 @@ pub(crate) fn conflict(
             first.name
         ),
     };
-    Some(Problem::new(reasons::CONFLICTED, message))
+    Some(Problem::new(Reason::Conflicted, message))
 }
 
 /// Why a target that is a Service, or one of its ports, is not found.
@@ -60,7 +60,7 @@ pub(crate) fn missing_service(
         _ => return None,
     };
     Some(
-        Problem::new(reasons::TARGET_NOT_FOUND, message)
+        Problem::new(Reason::TargetNotFound, message)
             .lacking(view.service(&key).is_none().then(|| key.object())),
     )
 }

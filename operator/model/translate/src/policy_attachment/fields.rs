@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::config::Precedence;
 
 use crate::status::Condition;
@@ -91,23 +91,23 @@ impl Effect {
         match (applied.is_empty(), overridden.is_empty()) {
             (false, true) => Condition::yes(
                 type_,
-                reasons::PROGRAMMED,
+                Reason::Programmed,
                 format!("in effect: {applied}"),
                 generation,
             ),
             (false, false) => Condition::yes(
                 type_,
-                reasons::PARTIALLY_PROGRAMMED,
+                Reason::PartiallyProgrammed,
                 format!("in effect: {applied}; {overridden}"),
                 generation,
             ),
             (true, false) if self.overridden.is_empty() => {
-                Condition::no(type_, reasons::INVALID, overridden, generation)
+                Condition::no(type_, Reason::Invalid, overridden, generation)
             }
-            (true, false) => Condition::no(type_, reasons::OVERRIDDEN, overridden, generation),
+            (true, false) => Condition::no(type_, Reason::Overridden, overridden, generation),
             (true, true) => Condition::no(
                 type_,
-                reasons::INVALID,
+                Reason::Invalid,
                 "the target has no served listener of a protocol that these fields apply to",
                 generation,
             ),

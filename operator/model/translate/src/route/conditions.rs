@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::config::AttachedHost;
 use operator_objects::spec::Route;
 
@@ -48,7 +48,7 @@ pub(super) fn conditions(
     let accepted = match attached {
         Ok(listeners) => Condition::yes(
             types::ACCEPTED,
-            reasons::ACCEPTED,
+            Reason::Accepted,
             accepted_message(route, listeners, is_own),
             generation,
         ),
@@ -113,7 +113,7 @@ fn partially_invalid(rules: &Rules, generation: i64) -> Option<Condition> {
     Some(
         Condition::yes(
             types::PARTIALLY_INVALID,
-            reasons::UNSUPPORTED_VALUE,
+            Reason::UnsupportedValue,
             format!("Dropped Rule {}: {problems}{effect}", positions.join(", ")),
             generation,
         )

@@ -7,7 +7,7 @@
 //! Source: gateway-api v1 `RouteConditionPartiallyInvalid`.
 
 use api::Kind;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use operator_index::Index;
 use operator_objects::spec::{HttpFilter, Route, RouteRules};
 
@@ -130,7 +130,7 @@ fn conditions(invalid: &Invalid, newest: Vec<Condition>, fallback: &[Condition])
         Some(accepted) if is_true(fallback, types::ACCEPTED) => {
             let partially_invalid = Condition::yes(
                 types::PARTIALLY_INVALID,
-                reasons::UNSUPPORTED_VALUE,
+                Reason::UnsupportedValue,
                 format!("Fall Back to the last version without such rules: {message}"),
                 accepted.observed_generation,
             )

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, ObjectKey};
 use operator_index::Index;
 
@@ -70,7 +70,7 @@ impl UnlistedAncestors {
         let generation = newest_generation(conditions);
         conditions.push(Condition::yes(
             types::POLICY_ANCESTORS_FULL,
-            reasons::LIMIT_EXCEEDED,
+            Reason::LimitExceeded,
             message,
             generation,
         ));

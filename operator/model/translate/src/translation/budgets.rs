@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::expression::Groups;
 use api::{Kind, RouteKey, Timestamp};
 use api_snapshot::GatewayEntry;
@@ -175,7 +175,7 @@ pub(super) fn too_large(namespace: &str, bytes_max: usize) -> Problem {
              youngest; delete routes, simplify their regular expressions, or ask the administrator for a higher limit",
         bytes_max / 1024
     );
-    Problem::new(reasons::LIMIT_EXCEEDED, message)
+    Problem::new(Reason::LimitExceeded, message)
 }
 
 /// The output for a route that does not fit: only a status.

@@ -1,7 +1,7 @@
 //! Finds routes that are valid and served, but whose clients fail or reach another route.
 
 use api::Problem;
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, RouteKey};
 use operator_objects::spec::{HttpBackendRef, HttpFilter, RouteRules};
 
@@ -13,14 +13,14 @@ impl Translation {
         if let Some(listener) = self.shadowed_on(route, gateway) {
             let fix = "delete that route or use another listener";
             return Some(Problem::new(
-                reasons::SHADOWED,
+                Reason::Shadowed,
                 format!("an older route gets all traffic of listener {listener}; {fix}"),
             ));
         }
         let position = self.routes.get(route)?.rule_without_backend?;
         let fix = "add one, a redirect or a direct response";
         let text = format!("no backendRef has a weight above 0, so its requests fail; {fix}");
-        Some(Problem::new(reasons::NO_BACKEND, text).at(format_args!("spec.rules[{position}]")))
+        Some(Problem::new(Reason::NoBackend, text).at(format_args!("spec.rules[{position}]")))
     }
 }
 

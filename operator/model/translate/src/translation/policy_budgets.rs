@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{Kind, ObjectKey, Timestamp};
 use api_snapshot::policy_facts::PolicyDataKey;
 use operator_objects::spec::RequestPolicy;
@@ -129,7 +129,7 @@ impl PolicyBudgets {
             "the SecurityPolicies and TrafficPolicies of namespace {} {excess}",
             policy.namespace
         );
-        Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
+        Some(Problem::new(Reason::LimitExceeded, message))
     }
 
     /// Whether the operator reads the objects of a policy. Their size must not decide, because it is known only while they are read.

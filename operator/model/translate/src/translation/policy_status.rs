@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{BackendKey, GatewayKey, Kind, ObjectKey};
 use operator_index::{Index, ServiceKey};
 use operator_objects::spec::{BackendTrafficPolicy, Object, PolicyTargetRef, Rejected};
@@ -136,7 +136,7 @@ impl Translation {
             let message = format!("{}; {result}", rejected.message());
             vec![Condition::no(
                 types::ACCEPTED,
-                reasons::INVALID,
+                Reason::Invalid,
                 message,
                 rejected.generation,
             )]

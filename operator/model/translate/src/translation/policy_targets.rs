@@ -1,6 +1,6 @@
 //! What all inherited policies share: their targets, what a change affects, and the status for each target.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use api_pool::DEFAULT_TENANT;
 use api_snapshot::config::ClientField;
@@ -97,7 +97,7 @@ impl Translation {
                 "{}; only the valid settings apply",
                 Vec::from_iter(policy.mistakes.iter().map(ToString::to_string)).join("; ")
             );
-            Condition::no(types::PROGRAMMED, reasons::INVALID, message, generation)
+            Condition::no(types::PROGRAMMED, Reason::Invalid, message, generation)
                 .with_problems(&policy.mistakes)
         });
         let (problem, programmed, gateway) = match self.find_target(view, key, reference) {
@@ -171,7 +171,7 @@ impl Translation {
     ) -> Result<Target, Problem> {
         let (kind, name) = (key.kind.kind(), &key.name);
         let missing =
-            |what: String| Problem::new(reasons::TARGET_NOT_FOUND, format!("{kind} {name} {what}"));
+            |what: String| Problem::new(Reason::TargetNotFound, format!("{kind} {name} {what}"));
         let route = view
             .route(key)
             .ok_or_else(|| missing("does not exist".into()).lacking(key.object()))?;
@@ -208,13 +208,13 @@ impl Translation {
             let kinds = policy.kind.replace("Policy", "Policies");
             let message =
                 format!("{kind} {name} has {POLICIES_MAX} older {kinds}; merge some of them");
-            return Err(Problem::new(reasons::LIMIT_EXCEEDED, message));
+            return Err(Problem::new(Reason::LimitExceeded, message));
         }
         if let Some(route) = RouteKey::of(&target) {
             return self.find_route(view, &route, reference.section_name.as_deref());
         }
         let missing = Problem::new(
-            reasons::TARGET_NOT_FOUND,
+            Reason::TargetNotFound,
             format!("{kind} {name} does not exist"),
         )
         .lacking(target.clone());
@@ -234,7 +234,7 @@ impl Translation {
             }
             _ if namespace != platform => {
                 return Err(Problem::new(
-                    reasons::INVALID,
+                    Reason::Invalid,
                     format!(
                         "only policies in namespace {platform} can target a {kind}; target a Gateway"
                     ),
@@ -242,7 +242,7 @@ impl Translation {
             }
             Some(Kind::Tenant) if name == DEFAULT_TENANT => {
                 return Err(Problem::new(
-                    reasons::INVALID,
+                    Reason::Invalid,
                     "the Tenant default has no Gateways; target the GatewayClass",
                 ));
             }
@@ -264,7 +264,7 @@ impl Translation {
             (None, _) => Ok(Target::OfOtherController),
             (_, Some(section)) if listeners.iter().all(|listener| listener.name != *section) => {
                 Err(Problem::new(
-                    reasons::TARGET_NOT_FOUND,
+                    Reason::TargetNotFound,
                     format!("{kind} {name} has no listener {section}"),
                 ))
             }

@@ -10,7 +10,7 @@ mod status;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::Level;
 use api_snapshot::config::{PolicyField, PolicyTarget, TargetLevel};
@@ -259,7 +259,7 @@ impl Translation {
             let is_selected = policy.targets[attachment.position].selector.is_some();
             let problem = if attachment.position >= policy.applied_targets() {
                 Some(Problem::new(
-                    reasons::INVALID,
+                    Reason::Invalid,
                     "no valid version has this target",
                 ))
             } else if attachment.is_beyond_limit
@@ -270,7 +270,7 @@ impl Translation {
                 let message = format!(
                     "the policies of this kind on {object} need more than {TARGET_BYTES_MAX} bytes; shorten their lists"
                 );
-                Some(Problem::new(reasons::LIMIT_EXCEEDED, message))
+                Some(Problem::new(Reason::LimitExceeded, message))
             } else if is_selected && view.level() < Level::SELECTORS {
                 level_problem(view, Level::SELECTORS)
             } else {
@@ -301,7 +301,7 @@ fn too_many_selectors(object: &ObjectKey) -> Problem {
         "{SELECTING_POLICIES_MAX} older policies of this kind select each {} of the namespace; merge some of them, or use targetRefs",
         object.kind
     );
-    Problem::new(reasons::LIMIT_EXCEEDED, message)
+    Problem::new(Reason::LimitExceeded, message)
 }
 
 /// The key does not depend on the other selected objects, so a new route changes only its own entry.

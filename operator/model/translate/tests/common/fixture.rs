@@ -1,6 +1,7 @@
 //! A small index and its translation.
 #![allow(dead_code, clippy::unwrap_used)] // each test file uses some of it; a failed unwrap is a failed test
 
+use api::condition::Reason;
 use api::{GatewayKey, RouteKey};
 use api_snapshot::GatewayEntryKey;
 use operator_index::Index;
@@ -108,7 +109,12 @@ pub(crate) fn app(rules: Vec<HttpRouteRule>) -> Route {
     route("a", "app", vec![parent("a", "web", None)], rules)
 }
 
-pub(crate) fn check(condition: &Condition, status: ConditionStatus, reason: &str, generation: i64) {
+pub(crate) fn check(
+    condition: &Condition,
+    status: ConditionStatus,
+    reason: Reason,
+    generation: i64,
+) {
     let got = (
         condition.status,
         condition.reason,

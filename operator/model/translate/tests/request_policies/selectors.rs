@@ -262,6 +262,11 @@ fn a_policy_has_no_problem_because_the_newest_version_of_its_route_is_rejected()
     else {
         panic!("no status");
     };
-    let reasons = Vec::from_iter(status.ancestors[0].conditions.iter().map(|one| one.reason));
+    let reasons = Vec::from_iter(
+        status.ancestors[0]
+            .conditions
+            .iter()
+            .map(|one| one.reason.as_str()),
+    );
     assert_eq!(reasons, ["Accepted", "ResolvedRefs", "Programmed"]);
 }

@@ -24,7 +24,7 @@ fn below(of_gateway: &str, of_route: &str) -> (Option<String>, &'static str) {
         |type_| operator_translate::status::condition(&status.ancestors[0].conditions, type_);
     (
         find(types::RESTRICTION_REPLACED).map(|condition| condition.message.to_string()),
-        find(types::PROGRAMMED).map_or("", |condition| condition.reason),
+        find(types::PROGRAMMED).map_or("", |condition| condition.reason.as_str()),
     )
 }
 

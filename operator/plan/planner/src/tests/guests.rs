@@ -166,6 +166,6 @@ fn a_listener_set_reports_that_its_gateway_exceeds_a_quota() {
         .listener_set_status(&api::ListenerSetKey::new("c", "own"));
     assert_eq!(
         status.unwrap().conditions[0].reason,
-        api::condition::reasons::PARENT_NOT_ACCEPTED
+        api::condition::Reason::ParentNotAccepted
     );
 }

@@ -1,6 +1,6 @@
 //! HTTP/3 gets a UDP port of its own, and never costs a listener its TCP port.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, PoolKey};
 use api_snapshot::GatewayEntry;
 use api_snapshot::config::{ClientField, Http3};
@@ -88,7 +88,7 @@ impl World {
     }
 
     /// The reason and the message of `HTTP3Omitted`.
-    fn omission(&self) -> Option<(&'static str, String)> {
+    fn omission(&self) -> Option<(Reason, String)> {
         let status = self
             .planner
             .translation()
@@ -148,7 +148,7 @@ fn in_a_cluster_the_pool_must_allow_it() {
         );
         assert_eq!(
             world.omission().map(|(reason, _)| reason),
-            delay.is_none().then_some(reasons::NOT_ALLOWED)
+            delay.is_none().then_some(Reason::NotAllowed)
         );
         assert_eq!(
             world.bound_ports().contains(&PortKey::udp(443)),
@@ -179,7 +179,7 @@ fn the_status_says_what_rules_it_out() {
         ]);
         let (reason, message) = world.omission().unwrap();
         assert!(
-            reason == reasons::PROTOCOL_CONFLICT && message.contains(text),
+            reason == Reason::ProtocolConflict && message.contains(text),
             "{message}"
         );
         assert_eq!(world.http3().is_some(), has_port, "{fields}");

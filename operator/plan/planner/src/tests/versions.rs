@@ -129,7 +129,7 @@ impl Leader {
                     .planner
                     .versions()
                     .held_objects()
-                    .map(|(_, reason)| reason),
+                    .map(|(_, reason)| reason.as_str()),
             ),
         )
         .join(" ")

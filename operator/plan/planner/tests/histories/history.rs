@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::rollout::can_be_held;
 use api::{GatewayKey, Kind, ObjectKey, Revision};
 use api_snapshot::backup::Backup;
@@ -111,7 +111,7 @@ impl History {
         }
         for shard in &self.shards {
             self.expect_none(
-                self.unprotected(shard, self.leader.holds(reasons::BATCH_INCOMPLETE)),
+                self.unprotected(shard, self.leader.holds(Reason::BatchIncomplete)),
                 "a protected request reaches a backend",
                 step,
             );
@@ -123,9 +123,9 @@ impl History {
                     .iter()
                     .all(|answers| is_served(answers, request))
         });
-        let is_pinned = self.leader.holds(reasons::PINNED) || self.leader.holds(reasons::REVERTED);
+        let is_pinned = self.leader.holds(Reason::Pinned) || self.leader.holds(Reason::Reverted);
         let has_new_host_in_batch = self.batch_members > 0
-            && (self.leader.holds(reasons::STAGED) || self.leader.holds(reasons::BATCH_INCOMPLETE))
+            && (self.leader.holds(Reason::Staged) || self.leader.holds(Reason::BatchIncomplete))
             && self
                 .leader
                 .committed
@@ -281,7 +281,7 @@ impl History {
     fn has_stored_live_version(&self, key: &ObjectKey) -> bool {
         let mut held = self.leader.planner.versions().held_objects();
         !held.any(|(other, reason)| {
-            other == key && ![reasons::PINNED, reasons::REVERTED].contains(&reason)
+            other == key && ![Reason::Pinned, Reason::Reverted].contains(&reason)
         })
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::condition::reasons;
+use api::condition::Reason;
 use api::{GatewayKey, Kind, ObjectKey, Revision, Timestamp};
 use api_snapshot::backup::Backup;
 use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
@@ -183,7 +183,7 @@ impl Leader {
     }
 
     /// Whether any object is held for this reason.
-    pub(crate) fn holds(&self, reason: &str) -> bool {
+    pub(crate) fn holds(&self, reason: Reason) -> bool {
         self.planner
             .versions()
             .held_objects()
@@ -259,7 +259,7 @@ impl Leader {
             .schedule_removal(&self.committed, plan.unreferenced);
         if changes_entries {
             self.commits
-                .push((self.newest(), self.holds(reasons::BATCH_INCOMPLETE)));
+                .push((self.newest(), self.holds(Reason::BatchIncomplete)));
         }
     }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{Kind, ObjectKey, Problem};
 use operator_index::ServiceKey;
 use operator_objects::spec::ParentRef;
@@ -127,7 +127,7 @@ fn mistakes<'a>(translation: &'a Translation, key: &ObjectKey) -> Vec<Mistake<'a
 fn is_mistake(condition: &Condition) -> bool {
     match condition.type_ {
         // The operator reads a Secret only when a served object names it.
-        _ if [reasons::PENDING, reasons::RECONCILING].contains(&condition.reason) => false,
+        _ if [Reason::Pending, Reason::Reconciling].contains(&condition.reason) => false,
         types::ACCEPTED | types::RESOLVED_REFS => condition.status == ConditionStatus::False,
         types::PARTIALLY_INVALID => condition.status == ConditionStatus::True,
         _ => false,

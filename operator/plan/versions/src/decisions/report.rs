@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::ObjectKey;
-use api::condition::reasons;
+use api::condition::Reason;
 use api::rollout::ROLLOUT_ANNOTATION;
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::hold::Pin;
@@ -17,7 +17,7 @@ use crate::versions::Versions;
 #[derive(Debug)]
 pub struct Notice {
     /// For a condition.
-    pub reason: &'static str,
+    pub reason: Reason,
     /// The cause, and what to do.
     pub message: String,
     /// Whether its owner must act.
@@ -25,19 +25,19 @@ pub struct Notice {
 }
 
 impl Hold {
-    fn reason(&self) -> &'static str {
+    fn reason(&self) -> Reason {
         match self {
-            Self::Batch => reasons::BATCH_INCOMPLETE,
-            Self::Queued | Self::Trial => reasons::STAGED,
-            Self::Pinned(Pin::Rollback { .. }) => reasons::PINNED,
-            Self::Pinned(Pin::Reverted { .. }) => reasons::REVERTED,
+            Self::Batch => Reason::BatchIncomplete,
+            Self::Queued | Self::Trial => Reason::Staged,
+            Self::Pinned(Pin::Rollback { .. }) => Reason::Pinned,
+            Self::Pinned(Pin::Reverted { .. }) => Reason::Reverted,
         }
     }
 }
 
 impl Versions {
     /// The held objects, each with its reason.
-    pub fn held_objects(&self) -> impl Iterator<Item = (&ObjectKey, &'static str)> {
+    pub fn held_objects(&self) -> impl Iterator<Item = (&ObjectKey, Reason)> {
         self.holds
             .held
             .iter()
@@ -111,11 +111,11 @@ impl Versions {
             .get(key)
             .filter(|result| result.digest == self.digest_of(rollback))?;
         let (reason, message) = match result.is_refused {
-            true => (reasons::INVALID, &*result.message),
+            true => (Reason::Invalid, &*result.message),
             false if self.seconds_left(rollback) <= 0 => {
-                (reasons::EXPIRED, "it has expired, so it pins nothing")
+                (Reason::Expired, "it has expired, so it pins nothing")
             }
-            false => (reasons::PINNED, &*result.message),
+            false => (Reason::Pinned, &*result.message),
         };
         Some((
             Notice {

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-use api::condition::reasons;
+use api::condition::Reason;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::json;
 
@@ -259,15 +259,15 @@ fn a_rejection_is_observed_until_a_write_succeeds() {
     let mut run = Run::new();
     let web = run.set("web", &[0]);
     let reason = |run: &Run| run.state.observed(&web).unwrap().problem.unwrap().reason;
-    assert_eq!(reason(&run), reasons::ADDRESS_NOT_ASSIGNED);
+    assert_eq!(reason(&run), Reason::AddressNotAssigned);
     let problem = Problem {
-        reason: reasons::NO_RESOURCES,
+        reason: Reason::NoResources,
         message: "quota".into(),
     };
     run.state.set_rejection(&web, Some(problem.clone()));
-    assert_eq!(reason(&run), reasons::NO_RESOURCES);
+    assert_eq!(reason(&run), Reason::NoResources);
     run.state.set_rejection(&web, None);
-    assert_eq!(reason(&run), reasons::ADDRESS_NOT_ASSIGNED);
+    assert_eq!(reason(&run), Reason::AddressNotAssigned);
     run.delete();
     run.state.set_rejection(&web, Some(problem));
     assert_eq!(run.state.observed(&web), None);

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use api::condition::Reason;
 use api::{Backoff, PoolKey};
 use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
 use api_telemetry::Chain;
@@ -328,12 +329,6 @@ impl Reconciler {
     }
 
     /// Writes a Kubernetes Event for the ShardPool.
-    ///
-    /// - Event Normal with reason `Created` on ShardPool: The operator has created the StatefulSet of the shards.
-    /// - Event Normal with reason `ScaledOut` on ShardPool: The operator has raised the number of shards. With autoscaling, the note says
-    ///   why.
-    /// - Event Normal with reason `ScaledIn` on ShardPool: The operator has lowered the number of shards. With autoscaling, the note says
-    ///   why.
     async fn record_scaling(
         &self,
         client: &Client,
@@ -343,14 +338,20 @@ impl Reconciler {
         size: Option<&PoolSize>,
     ) {
         let (reason, note) = match old {
-            None => ("Created", format!("creating {new} shards")),
-            Some(old) if old < new => ("ScaledOut", format!("scaling from {old} to {new} shards")),
-            Some(old) => ("ScaledIn", format!("scaling from {old} to {new} shards")),
+            None => (Reason::Created, format!("creating {new} shards")),
+            Some(old) if old < new => (
+                Reason::ScaledOut,
+                format!("scaling from {old} to {new} shards"),
+            ),
+            Some(old) => (
+                Reason::ScaledIn,
+                format!("scaling from {old} to {new} shards"),
+            ),
         };
         tracing::info!(pool = %self.pool, shards = new, old, "pool scaled");
         let event = Event {
             type_: EventType::Normal,
-            reason: reason.into(),
+            reason: reason.to_string(),
             note: Some(match size {
                 Some(size) if pool.spec.autoscaling.is_some() => format!("{note}: {}", size.reason),
                 _ => note,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use api::condition::{Reason, types};
 use api_pool::{PoolSize, ServiceSettings, ShardPool, ShardPoolStatus, Sizing};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -65,10 +66,6 @@ pub(crate) struct Facts<'a> {
 }
 
 /// Returns the status of a ShardPool. `now` is the transition time of conditions that change.
-///
-/// - Condition `Ready`: Whether the pool has as many ready shards as it must have.
-/// - Condition `Progressing`: Whether the number or the version of the shards is changing.
-/// - Condition `ScalingLimited`: Whether the pool cannot have the size that its load and its tenants call for.
 pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
     let Facts {
         pool,
@@ -99,7 +96,7 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         Condition {
             type_: type_.into(),
             status: status.into(),
-            reason: reason.into(),
+            reason: reason.to_string(),
             message,
             observed_generation,
             last_transition_time: unchanged
@@ -117,69 +114,55 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         reason: size.map(|size| size.reason.clone()),
         selector: Some(pod_selector(name)),
         conditions: vec![
-            condition("Ready", ready(desired, ready_replicas, error)),
+            condition(types::READY, ready(desired, ready_replicas, error)),
             condition(
-                "Progressing",
+                types::PROGRESSING,
                 held(name, update).unwrap_or_else(|| progressing(desired, stateful_set, error)),
             ),
-            condition("ScalingLimited", scaling_limited(size)),
+            condition(types::SCALING_LIMITED, scaling_limited(size)),
         ],
     }
 }
 
 /// Whether the condition is true, its reason and its message.
-type ConditionContent = (bool, &'static str, String);
+type ConditionContent = (bool, Reason, String);
 
-/// - `ScalingLimited` True with reason `TooFewShards` on ShardPool: The pool needs more shards than its settings allow. Fix: Raise
-///   `spec.shards` or `spec.autoscaling.maxShards`, as the message says.
-/// - `ScalingLimited` True with reason `ScaleInDelayed` on ShardPool: The leader has changed or its clock has jumped, so the pool does
-///   not shrink for `scaleInAfterSeconds`.
-/// - `ScalingLimited` False with reason `EnoughShards` on ShardPool: No setting limits the size.
 fn scaling_limited(size: Option<&PoolSize>) -> ConditionContent {
     match size.and_then(|size| size.shortage.clone()) {
-        Some(shortage) => (true, "TooFewShards", shortage),
+        Some(shortage) => (true, Reason::TooFewShards, shortage),
         None if size.is_some_and(|size| size.is_scale_in_delayed) => {
             let message = "the leader has changed or its clock has jumped, so the pool does not shrink for scaleInAfterSeconds; no action is needed";
-            (true, "ScaleInDelayed", message.into())
+            (true, Reason::ScaleInDelayed, message.into())
         }
-        None => (false, "EnoughShards", "no setting limits the size".into()),
+        None => (
+            false,
+            Reason::EnoughShards,
+            "no setting limits the size".into(),
+        ),
     }
 }
 
-/// - `Ready` True with reason `ShardsReady` on ShardPool: Enough shards are ready.
-/// - `Ready` False with reason `ShardsNotReady` on ShardPool: Fewer shards are ready than the pool must have. Fix: If the state lasts,
-///   read the Events of the pods of the shards.
-/// - `Ready` False with reason `Invalid` on ShardPool: The spec does not give a valid pod. Fix: Correct the field that the message names.
 fn ready(desired: i32, ready: i32, error: Option<&PoolError>) -> ConditionContent {
     if let Some(error) = error {
-        return (false, "Invalid", error.to_string());
+        return (false, Reason::Invalid, error.to_string());
     }
     let message = format!("{ready} of {desired} shards are ready");
     if ready >= desired {
-        (true, "ShardsReady", message)
+        (true, Reason::ShardsReady, message)
     } else {
-        (false, "ShardsNotReady", message)
+        (false, Reason::ShardsNotReady, message)
     }
 }
 
-/// - `Progressing` True with reason `WaitingForShard` on ShardPool: An update does not replace working shards while another shard is down.
-///   Fix: Read the Events of the pod that the message names. If its node is lost, delete the Node.
 fn held(pool: &str, update: Update) -> Option<ConditionContent> {
     let (Update::Hold { down, .. } | Update::Repair(down)) = update else {
         return None;
     };
     let pod = api_pool::shard_name(pool, down.0);
     let message = format!("the update replaces no working shard until pod {pod} is ready");
-    Some((true, "WaitingForShard", message))
+    Some((true, Reason::WaitingForShard, message))
 }
 
-/// - `Progressing` True with reason `Creating` on ShardPool: The StatefulSet of the shards does not exist yet, or has no status.
-/// - `Progressing` True with reason `Scaling` on ShardPool: The number of pods is changing.
-/// - `Progressing` True with reason `ScaleInPending` on ShardPool: Surplus shards still serve Gateways. The shards are deleted after the
-///   Gateways have moved.
-/// - `Progressing` True with reason `RollingOut` on ShardPool: Some shards do not have the newest pod template yet.
-/// - `Progressing` False with reason `Complete` on ShardPool: All shards have the newest pod template.
-/// - `Progressing` False with reason `Invalid` on ShardPool: The shards do not change until the spec is valid. Fix: Read `Ready`.
 fn progressing(
     desired: i32,
     stateful_set: Option<&StatefulSet>,
@@ -187,12 +170,12 @@ fn progressing(
 ) -> ConditionContent {
     if error.is_some() {
         let message = "the shards do not change until the spec is valid";
-        return (false, "Invalid", message.into());
+        return (false, Reason::Invalid, message.into());
     }
     let spec = stateful_set.and_then(|set| set.spec.as_ref());
     let status = stateful_set.and_then(|set| set.status.as_ref());
     let (Some(spec), Some(status)) = (spec, status) else {
-        return (true, "Creating", "creating shards".into());
+        return (true, Reason::Creating, "creating shards".into());
     };
     let replicas = spec.replicas.unwrap_or(1);
     if replicas > desired {
@@ -200,21 +183,21 @@ fn progressing(
             "{} shards still serve Gateways; they are deleted after the Gateways have moved to other shards",
             replicas - desired
         );
-        return (true, "ScaleInPending", message);
+        return (true, Reason::ScaleInPending, message);
     }
     let is_updating = status.update_revision != status.current_revision;
     // During an update, a pod is missing between its deletion and its replacement.
     if status.replicas != replicas && !is_updating {
         let message = format!("scaling from {} to {replicas} shards", status.replicas);
-        return (true, "Scaling", message);
+        return (true, Reason::Scaling, message);
     }
     let generation = stateful_set.and_then(|set| set.metadata.generation);
     // After a rollout, Kubernetes may omit `updatedReplicas`; both revisions are then equal.
     let updated = status.updated_replicas.unwrap_or(0);
     if status.observed_generation < generation || is_updating && updated < replicas {
         let message = format!("{updated} of {replicas} shards have the newest revision");
-        return (true, "RollingOut", message);
+        return (true, Reason::RollingOut, message);
     }
     let message = format!("all {replicas} shards have the newest revision");
-    (false, "Complete", message)
+    (false, Reason::Complete, message)
 }

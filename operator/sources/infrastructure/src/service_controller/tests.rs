@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use api::PortKey;
-use api::condition::reasons;
+use api::condition::Reason;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
@@ -78,7 +78,7 @@ async fn only_the_leader_writes() {
     let (controller, mut observed) = start(&fake);
     controller.set(desired());
     let reason = wait_for(&mut observed, |of| Some(of.problem.as_ref()?.reason)).await;
-    assert_eq!(reason, reasons::ADDRESS_NOT_ASSIGNED);
+    assert_eq!(reason, Reason::AddressNotAssigned);
     assert_eq!(fake.writes(), [""; 0]);
     controller.lead(Some(fake.client()));
     wait_for(&mut observed, has_slices).await;
@@ -165,9 +165,7 @@ async fn failed_writes_are_retried_and_rejections_are_observed() {
     other.ports.insert(PortKey::tcp(81), 2003);
     controller.set(other);
     let problem = wait_for(&mut observed, |of| {
-        of.problem
-            .clone()
-            .filter(|of| of.reason == reasons::INVALID)
+        of.problem.clone().filter(|of| of.reason == Reason::Invalid)
     });
     assert!(problem.await.message.contains("spec.ports"));
     // The retry succeeded.

@@ -19,8 +19,6 @@ use super::pins;
 
 type Names = BTreeSet<String>;
 
-const KINDS_FILE: &str = "api/src/kind.rs";
-
 /// Commands whose JSON is recorded, if the release has them.
 const QUERIES: [&str; 11] = [
     "status",
@@ -91,7 +89,8 @@ pub(super) fn assert_none_is_gone(release: Release) {
         .unwrap();
     }
     let mut gone = Names::from_iter(fs::read_to_string(file).unwrap().lines().map(str::to_owned));
-    let today = of_checkout(&todays_checkout(), &bin());
+    let mut today = of_checkout(&todays_checkout(), &bin());
+    today.extend(names::of_reasons());
     gone.retain(|name| !today.contains(name) && !is_hidden_alias(name));
     gone.retain(|name| {
         !REPLACED
@@ -167,13 +166,7 @@ fn of_checkout(root: &Path, bin: &Path) -> Names {
     let files = ["api", "operator", "shard-proxy"]
         .into_iter()
         .flat_map(|folder| files_below(root, folder, ".rs"));
-    // Kinds are spelled like reasons. Today's table tells them apart, also for a release without such a table.
-    let kinds = (
-        KINDS_FILE.to_owned(),
-        fs::read_to_string(todays_checkout().join(KINDS_FILE)).unwrap(),
-    );
     let sources = files
-        .chain([kinds])
         // The simulation was in this folder up to 0.2.0, but no release has its program.
         .filter(|(path, _)| path.contains("/src/") && !path.starts_with("operator/sim/"))
         .map(|(path, text)| Source::new(&path, &text));
@@ -189,6 +182,8 @@ fn of_checkout(root: &Path, bin: &Path) -> Names {
         )
         .unwrap(),
     );
+    let conditions = fs::read_to_string(root.join("docs/reference/conditions.md"));
+    all.extend(names::of_conditions(&conditions.unwrap_or_default()));
     add_of_manual(root, &mut all);
     console::add_of_checkout(root, &mut all);
     all

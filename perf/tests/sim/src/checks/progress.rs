@@ -178,16 +178,16 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
                 && one["observedGeneration"] == route["metadata"]["generation"]
         });
         let reason = if is_reverted(namespace, name) {
-            api::condition::reasons::REVERTED
+            api::condition::Reason::Reverted
         } else {
-            api::condition::reasons::PROPAGATED
+            api::condition::Reason::Propagated
         };
         ensure(
             propagated.is_some_and(|one| one["reason"] == reason),
             || format!("{namespace}/{name} has the status {propagated:?}"),
         )?;
         let is_blamed = propagated.is_some_and(|one| {
-            one["reason"] != api::condition::reasons::PROPAGATED
+            one["reason"] != api::condition::Reason::Propagated
                 && one["message"]
                     .as_str()
                     .is_some_and(|text| text.contains("requests failed"))

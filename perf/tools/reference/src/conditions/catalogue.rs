@@ -1,10 +1,13 @@
-//! Reads condition types and reasons from doc comments, and checks that the code uses them. [pure]
+//! Collects the condition types and the cases of reasons, and checks that the code uses them. [pure]
 
-use anyhow::{Context, ensure};
+use std::collections::BTreeSet;
 
-use crate::source::{Item, Source};
+use api::condition::Reason;
 
-/// The file with the constants for types and reasons.
+use super::cases::Case;
+use crate::source::Source;
+
+/// The file with the constants for types.
 pub(super) const DEFINITIONS: &str = "api/src/condition.rs";
 
 /// The things that have conditions or Events, in the order of the page.
@@ -15,161 +18,122 @@ pub(super) const KINDS: &[&str] = &[
 ];
 
 /// All documented types and reasons.
-#[derive(Debug, Default)]
-pub(crate) struct Catalogue {
-    /// The name and the meaning of each type.
-    pub(super) types: Vec<(String, String)>,
-    pub(super) cases: Vec<Case>,
+#[derive(Debug)]
+pub(super) struct Catalogue {
+    pub(super) types: Vec<ConditionType>,
+    pub(super) cases: Vec<(Reason, Case)>,
 }
 
-/// One situation in which Shardway writes a reason.
+/// A constant in `api::condition::types`.
 #[derive(Debug)]
-pub(super) struct Case {
-    /// The type of the condition; `None` for an Event.
-    pub(super) type_: Option<String>,
-    /// The status of the condition, or the type of the Event.
-    pub(super) status: String,
-    pub(super) reason: String,
-    pub(super) kinds: Vec<String>,
+pub(crate) struct ConditionType {
+    constant: String,
+    /// Its text in a status.
+    pub(crate) name: String,
     pub(super) meaning: String,
-    /// Empty if the user need not act.
-    pub(super) fix: String,
+}
+
+/// Returns the types, in the order of their constants. The lint `missing_docs` demands their comments.
+pub(crate) fn condition_types(sources: &[Source]) -> Vec<ConditionType> {
+    sources
+        .iter()
+        .filter(|source| source.path == DEFINITIONS)
+        .flat_map(|source| source.items("const"))
+        .filter_map(|item| {
+            Some(ConditionType {
+                name: item.value?,
+                constant: item.name,
+                meaning: item.summary,
+            })
+        })
+        .collect()
 }
 
 impl Catalogue {
-    pub(crate) fn read(sources: &[Source]) -> anyhow::Result<Self> {
-        let mut catalogue = Self::default();
-        for source in sources {
-            for item in source.items() {
-                let added = match item.constant().filter(|_| source.path == DEFINITIONS) {
-                    Some((name, value)) => catalogue.add_constant(&item, name, value, sources),
-                    None => catalogue.add_literals(&item),
-                };
-                added.with_context(|| item.place.clone())?;
+    /// Joins the types in `sources` and the cases of each reason.
+    ///
+    /// # Errors
+    /// If the code uses a type or a reason that has no case, or does not use one that has.
+    pub(super) fn new(
+        sources: &[Source],
+        table: impl IntoIterator<Item = (Reason, Vec<Case>)>,
+    ) -> anyhow::Result<Self> {
+        let mut catalogue = Self {
+            types: condition_types(sources),
+            cases: Vec::new(),
+        };
+        let mut problems = Vec::new();
+        let used = names_in(sources, "Reason");
+        for (reason, cases) in table {
+            match (used.contains(reason.as_str()), cases.is_empty()) {
+                (true, true) => problems.push(format!(
+                    "list the cases of the reason {reason} in perf/tools/reference/src/conditions/cases.rs"
+                )),
+                (false, false) => {
+                    problems.push(format!("no code uses the reason {reason}; remove its cases"));
+                }
+                (true, false) | (false, true) => {}
             }
+            catalogue
+                .cases
+                .extend(cases.into_iter().map(|case| (reason, case)));
         }
-        for (name, _) in &catalogue.types {
-            ensure!(
-                catalogue.cases_of(Some(name)).next().is_some(),
-                "no reason lists the condition {name}"
-            );
-        }
-        for Case { type_, reason, .. } in &catalogue.cases {
-            let unknown = type_.as_ref().filter(|name| !catalogue.has_type(name));
-            ensure!(
-                unknown.is_none(),
-                "the reason {reason} lists the unknown condition {unknown:?}"
-            );
-        }
+        problems.extend(catalogue.problems_of_cases());
+        problems.extend(catalogue.problems_of_types(sources));
+        crate::ensure_none(&problems)?;
         Ok(catalogue)
     }
 
-    pub(crate) fn has_type(&self, name: &str) -> bool {
-        self.types.iter().any(|(known, _)| known == name)
-    }
-
     /// The cases of a type, or with `None` those of Events.
-    pub(super) fn cases_of(&self, type_: Option<&str>) -> impl Iterator<Item = &Case> {
+    pub(super) fn cases_of(&self, type_: Option<&str>) -> impl Iterator<Item = &(Reason, Case)> {
         self.cases
             .iter()
-            .filter(move |case| case.type_.as_deref() == type_)
+            .filter(move |(_, case)| case.type_ == type_)
     }
 
-    fn add_constant(
-        &mut self,
-        item: &Item<'_>,
-        name: &str,
-        value: &str,
-        sources: &[Source],
-    ) -> anyhow::Result<()> {
-        let is_used = |module: &str| {
-            let mut others = sources.iter().filter(|source| source.path != DEFINITIONS);
-            others.any(|source| source.has(module) && source.has(name))
-        };
-        // The macro for reasons adds the keyword itself.
-        if item.tokens.iter().any(|token| token.is("const")) {
-            ensure!(is_used("types"), "no code uses the condition {value}");
-            self.types.push((value.to_owned(), item.summary.clone()));
-            return Ok(());
+    fn problems_of_cases(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        for (reason, case) in &self.cases {
+            if let Some(name) = case.type_
+                && self.types.iter().all(|type_| type_.name != name)
+            {
+                problems.push(format!(
+                    "the reason {reason} lists the unknown condition {name}"
+                ));
+            }
+            for kind in case.kinds().filter(|kind| !KINDS.contains(kind)) {
+                problems.push(format!(
+                    "correct the kind {kind} of the reason {reason}, or add the kind to KINDS in perf/tools/reference/src/conditions/catalogue.rs"
+                ));
+            }
         }
-        match (is_used("reasons"), item.entries.is_empty()) {
-            (true, true) => anyhow::bail!(
-                "list the cases of the reason {value}, as in perf/tools/reference/src/conditions.rs"
-            ),
-            (false, false) => anyhow::bail!("no code uses the reason {value}; remove its cases"),
-            _ => {}
-        }
-        for entry in &item.entries {
-            self.cases.push(Case::parse(entry, Some(value))?);
-        }
-        Ok(())
+        problems
     }
 
-    /// Adds the types and reasons that the comment of a function names. Other entries of the comment do not concern the page.
-    fn add_literals(&mut self, item: &Item<'_>) -> anyhow::Result<()> {
-        for entry in &item.entries {
-            let type_ = entry
-                .strip_prefix("Condition `")
-                .and_then(|rest| rest.split_once("`: "));
-            let name = if let Some((name, meaning)) = type_ {
-                self.types.push((name.to_owned(), meaning.to_owned()));
-                name.to_owned()
-            } else if entry.contains(" with reason `") {
-                let case = Case::parse(entry, None)?;
-                let reason = case.reason.clone();
-                self.cases.push(case);
-                reason
-            } else {
-                continue;
-            };
-            ensure!(
-                item.has_literal(&name),
-                "the comment describes {name}, but the code below does not contain {name:?}"
-            );
+    fn problems_of_types(&self, sources: &[Source]) -> Vec<String> {
+        let mut problems = Vec::new();
+        let used = names_in(sources, "types");
+        for ConditionType { constant, name, .. } in &self.types {
+            if !used.contains(constant) {
+                problems.push(format!("no code uses the condition {name}"));
+            }
+            if self.cases_of(Some(name)).next().is_none() {
+                problems.push(format!("no reason lists the condition {name}"));
+            }
         }
-        Ok(())
+        for source in sources {
+            let places = source.calls_with_literal("Condition").into_iter();
+            problems.extend(places.map(|place| {
+                format!("{place}: the type of a condition must be a constant in {DEFINITIONS}")
+            }));
+        }
+        problems
     }
 }
 
-impl Case {
-    /// `reason` is the value of the constant whose comment has the entry.
-    fn parse(entry: &str, reason: Option<&str>) -> anyhow::Result<Self> {
-        let case = Self::split(entry, reason).with_context(|| {
-            format!("{entry:?} does not have the form in perf/tools/reference/src/conditions.rs")
-        })?;
-        let unknown = case
-            .kinds
-            .iter()
-            .find(|kind| !KINDS.contains(&kind.as_str()));
-        ensure!(
-            unknown.is_none(),
-            "correct the kind {unknown:?}, or add the kind to KINDS in perf/tools/reference/src/conditions/catalogue.rs"
-        );
-        Ok(case)
-    }
-
-    fn split(entry: &str, reason: Option<&str>) -> Option<Self> {
-        let (subject, text) = entry.split_once(": ")?;
-        let (subject, kinds) = subject.split_once(" on ")?;
-        let (subject, reason) = match reason {
-            Some(reason) => (subject, reason),
-            None => subject.strip_suffix('`')?.split_once(" with reason `")?,
-        };
-        let (type_, status) = match subject.split_once(' ')? {
-            ("Event", status @ ("Normal" | "Warning")) => (None, status),
-            (name, status @ ("True" | "False" | "Unknown")) => {
-                (Some(name.strip_prefix('`')?.strip_suffix('`')?), status)
-            }
-            _ => return None,
-        };
-        let (meaning, fix) = text.split_once(" Fix: ").unwrap_or((text, ""));
-        Some(Self {
-            type_: type_.map(str::to_owned),
-            status: status.to_owned(),
-            reason: reason.to_owned(),
-            kinds: kinds.split(", ").map(str::to_owned).collect(),
-            meaning: meaning.to_owned(),
-            fix: fix.to_owned(),
-        })
-    }
+fn names_in(sources: &[Source], owner: &str) -> BTreeSet<String> {
+    sources
+        .iter()
+        .flat_map(|source| source.names_in(owner))
+        .collect()
 }

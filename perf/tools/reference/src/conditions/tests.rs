@@ -1,140 +1,103 @@
+use super::cases::{no, warning};
 use super::catalogue::DEFINITIONS;
 use super::*;
 
-const CONSTANTS: &str = r#"
+const TYPES: &str = r#"
     pub mod types {
-        /// Whether the object is valid.
+        /// Whether the object
+        /// is valid.
         pub const ACCEPTED: &str = "Accepted";
         // more types
-    }
-    reasons! {
-        /// - `Accepted` False on Gateway, route: A field is
-        ///   wrong. Fix: Correct the field.
-        INVALID = "Invalid",
-        /// Not written.
-        UNUSED = "Unused",
-        // more reasons
     }"#;
-const USES: &str = "fn f() { Condition::no(types::ACCEPTED, reasons::INVALID) }";
+const USES: &str = "fn f() { Condition::no(types::ACCEPTED, Reason::Invalid) }";
 
-fn check(constants: &str, added: &str) -> Result<String, String> {
+fn invalid() -> Case {
+    no("Accepted", "Gateway, route", "A field is wrong.").fix("Correct the field.")
+}
+
+/// Renders a table in which `Invalid` has the `cases`, and `Unsupported` has none.
+fn check(types: &str, code: &str, cases: &[Case]) -> Result<String, String> {
     let sources = [
-        Source::new(DEFINITIONS, constants),
-        Source::new("operator/model/status/src/lib.rs", USES),
-        Source::new("operator/new/src/lib.rs", added),
+        Source::new(DEFINITIONS, types),
+        Source::new("operator/new/src/lib.rs", code),
     ];
-    page(&sources).map_err(|error| format!("{error:#}"))
+    let table = [
+        (Reason::Invalid, cases.to_vec()),
+        (Reason::Unsupported, Vec::new()),
+    ];
+    let catalogue = Catalogue::new(&sources, table).map_err(|error| format!("{error:#}"))?;
+    Ok(render(&catalogue))
 }
 
 #[track_caller]
-fn assert_fails(constants: &str, added: &str, expected: &str) {
-    let error = check(constants, added).unwrap_err();
-    assert!(error.contains(expected), "{added}: {error}");
+fn assert_fails(types: &str, code: &str, case: Case, expected: &str) {
+    let error = check(types, code, &[case]).unwrap_err();
+    assert!(error.contains(expected), "{code}: {error}");
 }
 
 #[test]
-fn documented_constants_and_literals_are_shown() {
-    let added = r#"
-        /// - Condition `Ready`: Whether the pool works.
-        /// - `Ready` True with reason `Fine` on ShardPool: The pool works.
-        /// - Event Warning with reason `Lost` on ShardPool: A shard is gone. Fix: Wait.
-        fn f() -> Result<A, B> { g("Ready", "Fine", "Lost") }"#;
-    let page = check(CONSTANTS, added).unwrap();
+fn types_and_cases_are_shown() {
+    let event = warning("ShardPool", "A shard is gone.").fix("Wait.");
+    let page = check(TYPES, USES, &[invalid(), event]).unwrap();
     for part in [
         "| route | [Accepted](#accepted) |",
+        "### Accepted\n\nWhether the object is valid.\n",
         "| `Invalid` | False | Gateway, route | A field is wrong. | Correct the field. |",
-        "### Ready\n\nWhether the pool works.\n",
-        "| `Fine` | True | ShardPool | The pool works. |",
-        "| `Lost` | Warning | ShardPool | A shard is gone. | Wait. |",
-        "| `Lost` | [Events](#events) |",
+        "| `Invalid` | Warning | ShardPool | A shard is gone. | Wait. |",
+        "| `Invalid` | [Accepted](#accepted), [Events](#events) |",
     ] {
         assert!(page.contains(part), "{part}\n{page}");
     }
-    assert!(!page.contains("Unused"));
+    assert!(!page.contains("Unsupported"));
+    let names: Vec<String> = crate::names::of_conditions(&page).collect();
+    assert_eq!(names[..2], ["reason Accepted", "reason Invalid"]);
 }
 
 #[test]
-fn a_new_literal_is_an_error_in_each_position() {
+fn a_used_reason_needs_its_cases() {
     for added in [
-        r#"Condition::no(types::ACCEPTED, "Novel", message, 1)"#,
-        r#"Condition::yes("Novel", reasons::INVALID, message, 1)"#,
-        r#"json!({"type": "example.com/Novel", "status": "True"})"#,
-        r#"Event { reason: "Novel".into() }"#,
-        r#"const REASON: &str = "Novel";"#,
-        r#"fn why(x: u8) -> (bool, &'static str) { match x { 0 => (true, "Novel"), _ => other() } }"#,
-        r#"enum Why { #[serde(rename = "Novel")] A }"#,
+        "fn g() { json!({\"reason\": Reason::Unsupported}) }",
+        "use api::condition::Reason::{Pending, Unsupported};",
     ] {
-        assert_fails(CONSTANTS, added, "Novel\" is a condition type or a reason");
-    }
-    assert_fails(CONSTANTS, r#"f("Unused")"#, "operator/new/src/lib.rs:1");
-}
-
-#[test]
-fn literals_that_no_status_gets_are_accepted() {
-    for added in [
-        r#"if kind == "Novel" {}"#,
-        r#"match kind { "Novel" | "Other" => 1 }"#,
-        r#"f.debug_struct("Novel")"#,
-        r#"// "Novel""#,
-        r#"#[cfg(test)] mod tests { const REASON: &str = "Novel"; }"#,
-    ] {
-        check(CONSTANTS, added).unwrap();
+        let expected = "list the cases of the reason Unsupported";
+        assert_fails(TYPES, &format!("{USES} {added}"), invalid(), expected);
     }
 }
 
 #[test]
-fn a_new_constant_needs_its_cases() {
-    let with_type = |text| CONSTANTS.replace("// more types", text);
-    let with_reason = |text| CONSTANTS.replace("// more reasons", text);
-    assert_fails(
-        &with_type(r#"pub const NOVEL: &str = "Novel";"#),
-        "types::NOVEL",
-        "\"Novel\" is a condition type",
+fn comments_and_tests_do_not_use_a_reason() {
+    let code = "
+        /// Writes Reason::Invalid.
+        fn f() { types::ACCEPTED }
+        #[cfg(test)] mod tests { const REASON: Reason = Reason::Invalid; }";
+    assert_fails(TYPES, code, invalid(), "no code uses the reason Invalid");
+}
+
+#[test]
+fn a_type_needs_a_constant_a_case_and_a_use() {
+    let literal = USES.replace("types::ACCEPTED", "\"Novel\"");
+    let expected = "operator/new/src/lib.rs:1: the type of a condition must be a constant";
+    assert_fails(TYPES, &literal, invalid(), expected);
+    let types = TYPES.replace(
+        "// more types",
+        "/// New.\npub const NOVEL: &str = \"Novel\";",
     );
     assert_fails(
-        &with_type("/// New.\npub const NOVEL: &str = \"Novel\";"),
-        "types::NOVEL",
+        &types,
+        USES,
+        invalid(),
         "no reason lists the condition Novel",
     );
-    assert_fails(
-        &with_reason("/// New.\nNOVEL = \"Novel\","),
-        "reasons::NOVEL",
-        "list the cases of the reason Novel",
-    );
-    assert_fails(
-        CONSTANTS,
-        "use api::condition::reasons::{UNUSED};",
-        "list the cases of the reason Unused",
-    );
+    assert_fails(&types, USES, invalid(), "no code uses the condition Novel");
 }
 
 #[test]
-fn a_comment_must_match_the_code() {
-    let changed = |from, to| CONSTANTS.replace(from, to);
+fn a_case_names_only_known_types_and_kinds() {
     assert_fails(
-        &changed("INVALID", "OLD"),
-        "",
-        "no code uses the reason Invalid",
+        TYPES,
+        USES,
+        no("Redy", "Gateway", "A."),
+        "unknown condition Redy",
     );
-    assert_fails(
-        &changed("ACCEPTED", "OLD"),
-        "",
-        "no code uses the condition Accepted",
-    );
-    assert_fails(
-        &changed("False on", "false on"),
-        "",
-        "does not have the form",
-    );
-    assert_fails(&changed("Gateway,", "Gatewy,"), "", "Gatewy");
-    assert_fails(
-        CONSTANTS,
-        "/// - Event Normal with reason `Gone` on Tenant: Old.\nfn f() {}",
-        "does not contain \"Gone\"",
-    );
-    assert_fails(
-        CONSTANTS,
-        "/// - `Redy` True with reason `Fine` on Tenant: A.\nfn f() { \"Fine\" }",
-        "unknown condition",
-    );
+    assert_fails(TYPES, USES, no("Accepted", "Gatewy, route", "A."), "Gatewy");
 }

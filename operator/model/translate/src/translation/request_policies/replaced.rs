@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::ObjectKey;
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api_snapshot::config::PolicyField;
 use api_snapshot::protection::Fate;
 
@@ -46,7 +46,7 @@ impl Replaced {
             );
             Condition::yes(
                 types::RESTRICTION_REPLACED,
-                reasons::REPLACED,
+                Reason::Replaced,
                 message,
                 generation,
             )

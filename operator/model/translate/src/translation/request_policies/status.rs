@@ -1,6 +1,6 @@
 //! The status of a SecurityPolicy or a TrafficPolicy for each of its targets.
 
-use api::condition::{reasons, types};
+use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey};
 use api_snapshot::config::{PolicyTarget, TargetLevel};
 use operator_index::Index;
@@ -66,7 +66,7 @@ impl Translation {
                 key.namespace,
                 reference.label()
             );
-            let problem = Problem::new(reasons::TARGET_NOT_FOUND, message);
+            let problem = Problem::new(Reason::TargetNotFound, message);
             (all.clone(), Err(problem.lacking(all)))
         });
         let (gateway, problem) = match target {
@@ -98,7 +98,7 @@ impl Translation {
                 result
             };
             return not_accepted(
-                Problem::new(reasons::INVALID, format!("{}{result}", rejected.message())),
+                Problem::new(Reason::Invalid, format!("{}{result}", rejected.message())),
                 rejected.generation,
             );
         }
@@ -111,8 +111,8 @@ impl Translation {
             let message =
                 "a field cannot work without its reference; see the condition ResolvedRefs";
             let reason = match resolved.references.reason {
-                reasons::PENDING => reasons::RECONCILING,
-                _ => reasons::INVALID,
+                Reason::Pending => Reason::Reconciling,
+                _ => Reason::Invalid,
             };
             Some(Condition::no(
                 types::PROGRAMMED,
@@ -133,8 +133,8 @@ impl Translation {
             }
             let mut programmed = effect.programmed(generation);
             if self.is_front(reference, Some(gateway)) {
-                if programmed.reason == reasons::PROGRAMMED {
-                    programmed.reason = reasons::PARTIALLY_PROGRAMMED;
+                if programmed.reason == Reason::Programmed {
+                    programmed.reason = Reason::PartiallyProgrammed;
                 }
                 programmed.message.to_mut().push_str("; it does not apply to the members of this shared address: target their GatewayClass");
             }
