@@ -29,6 +29,7 @@ pub mod rollout;
 pub mod target_port;
 pub mod template;
 mod tenancy;
+mod token_bucket;
 pub mod wake;
 
 pub use backoff::Backoff;
@@ -42,6 +43,7 @@ pub use kind::Kind;
 pub use name::Name;
 pub use problem::{FieldPath, Problem};
 pub use tenancy::{RoundRobin, TenantDirectory};
+pub use token_bucket::TokenBucket;
 
 /// The default of `spec.controllerName` in a GatewayClass that Shardway serves.
 ///

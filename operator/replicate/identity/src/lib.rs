@@ -25,7 +25,6 @@ mod files;
 pub mod folder;
 pub mod kube;
 mod name;
-mod rate_limiter;
 mod review;
 mod signer;
 mod tls;

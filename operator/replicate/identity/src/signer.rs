@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::ShardId;
+use api::{ShardId, TokenBucket};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::{Chain, names};
 use api_wire::identity::certificates_server::{Certificates, CertificatesServer};
 use api_wire::identity::{SignRequest, SignResponse};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-use crate::rate_limiter::RateLimiter;
 use crate::{
     Authority, ConnectionInfo, Identity, IdentityError, Remote, ReviewError, ShardPods, TokenOwner,
     TokenReviewer,
@@ -36,10 +36,12 @@ struct Inner {
     pods: ShardPods,
     reviews: Semaphore,
     /// Limits requests with a token. Each of them is a request to the API server.
-    token_limit: RateLimiter,
+    token_limit: Mutex<TokenBucket>,
     /// Limits requests with a certificate. This limit is separate, so that clients without a certificate cannot block
     /// renewals.
-    renewal_limit: RateLimiter,
+    renewal_limit: Mutex<TokenBucket>,
+    /// The times of both limits are relative to this instant.
+    started: Instant,
     counts: Counts,
 }
 
@@ -64,8 +66,9 @@ impl Signer {
             reviewer,
             pods,
             reviews: Semaphore::new(REVIEWS_MAX),
-            token_limit: RateLimiter::new(200.0, 20.0),
-            renewal_limit: RateLimiter::new(1000.0, 100.0),
+            token_limit: Mutex::new(TokenBucket::new(20.0, 200.0, Duration::ZERO)),
+            renewal_limit: Mutex::new(TokenBucket::new(100.0, 1000.0, Duration::ZERO)),
+            started: Instant::now(),
             counts: Counts::default(),
         }))
     }
@@ -171,8 +174,8 @@ impl Inner {
         shard: ShardId,
         token: &str,
     ) -> Result<Proof, SignError> {
-        let admit = |limit: &RateLimiter| {
-            let admitted = limit.admit(Instant::now());
+        let admit = |limit: &Mutex<TokenBucket>| {
+            let admitted = limit.lock().try_take(self.started.elapsed());
             admitted.then_some(()).ok_or(SignError::RateLimited)
         };
         if remote.identity() == Some(Identity::Shard(shard)) {

@@ -4,10 +4,9 @@ use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use api::{TenantDirectory, TenantId};
+use api::{TenantDirectory, TenantId, TokenBucket};
 
 use crate::events::{EventType, Regarding};
-use crate::token_bucket::TokenBucket;
 
 /// Warnings per second, and the burst after a pause. Each Event is a write to the API server, so a thousand routes that are created
 /// together do not get one each.

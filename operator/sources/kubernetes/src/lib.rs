@@ -39,7 +39,6 @@ mod source;
 mod status_transition;
 mod status_writer;
 mod stored;
-mod token_bucket;
 mod watch;
 mod write_scheduler;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::{Kind, ObjectKey};
+use api::{Kind, ObjectKey, TokenBucket};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use futures::StreamExt;
@@ -22,7 +22,6 @@ use crate::merge::{merged, observed_generation};
 use crate::schemas::Schemas;
 use crate::status_transition::{StatusTransition, of_ingress, transitions};
 use crate::stored::{RecentStatuses, StoredStatus};
-use crate::token_bucket::TokenBucket;
 use crate::write_scheduler::WriteScheduler;
 
 /// Concurrent writes.

@@ -57,8 +57,8 @@ fn with_certificate(not_after: SystemTime) -> Remote {
 #[tokio::test]
 async fn the_limit_for_tokens_does_not_block_renewals() {
     let signer = signer();
-    let in_an_hour = Instant::now() + Duration::from_secs(3600);
-    while signer.0.token_limit.admit(in_an_hour) {}
+    let in_an_hour = Duration::from_secs(3600);
+    while signer.0.token_limit.lock().try_take(in_an_hour) {}
     let limited = Err(tonic::Code::ResourceExhausted);
     assert_eq!(sign(&signer, Remote::Anonymous, "t").await, limited);
     let valid = with_certificate(SystemTime::now() + Duration::from_secs(60));

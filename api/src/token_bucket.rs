@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-/// A token bucket. Times are relative to any fixed point.
+/// A token bucket. Times are relative to any fixed point. A time before the latest one adds no
+/// tokens, so a caller may read its clock before it waits for a lock.
 #[derive(Debug)]
-pub(crate) struct TokenBucket {
+pub struct TokenBucket {
     tokens_per_sec: f64,
     burst: f64,
     tokens: f64,
@@ -13,7 +14,7 @@ pub(crate) struct TokenBucket {
 
 impl TokenBucket {
     /// A full bucket.
-    pub(crate) fn new(tokens_per_sec: f64, burst: f64, now: Duration) -> Self {
+    pub fn new(tokens_per_sec: f64, burst: f64, now: Duration) -> Self {
         Self {
             tokens_per_sec,
             burst,
@@ -23,7 +24,7 @@ impl TokenBucket {
     }
 
     /// Reserves a token and returns the time until it is available.
-    pub(crate) fn reserve(&mut self, now: Duration) -> Duration {
+    pub fn reserve(&mut self, now: Duration) -> Duration {
         self.refill(now);
         self.tokens -= 1.0;
         if self.tokens >= 0.0 {
@@ -34,13 +35,13 @@ impl TokenBucket {
     }
 
     /// Whether a token is available.
-    pub(crate) fn has_token(&mut self, now: Duration) -> bool {
+    pub fn has_token(&mut self, now: Duration) -> bool {
         self.refill(now);
         self.tokens >= 1.0
     }
 
     /// Takes a token if one is available.
-    pub(crate) fn try_take(&mut self, now: Duration) -> bool {
+    pub fn try_take(&mut self, now: Duration) -> bool {
         let is_available = self.has_token(now);
         if is_available {
             self.tokens -= 1.0;
@@ -49,7 +50,7 @@ impl TokenBucket {
     }
 
     /// The part of the burst that is available: 1 if the bucket is full.
-    pub(crate) fn level(&mut self, now: Duration) -> f64 {
+    pub fn level(&mut self, now: Duration) -> f64 {
         self.refill(now);
         self.tokens / self.burst
     }
@@ -57,7 +58,7 @@ impl TokenBucket {
     fn refill(&mut self, now: Duration) {
         let elapsed = now.saturating_sub(self.filled_at).as_secs_f64();
         self.tokens = (self.tokens + elapsed * self.tokens_per_sec).min(self.burst);
-        self.filled_at = now;
+        self.filled_at = self.filled_at.max(now);
     }
 }
 
@@ -78,5 +79,20 @@ mod tests {
         let later = now + Duration::from_secs(60);
         assert_eq!(bucket.reserve(later), Duration::ZERO);
         assert!(bucket.try_take(later));
+    }
+
+    #[test]
+    fn a_burst_is_admitted_and_then_a_constant_rate() {
+        let mut bucket = TokenBucket::new(2.0, 10.0, Duration::ZERO);
+        let mut admitted = |seconds: f64| {
+            let at = Duration::from_secs_f64(seconds);
+            (0..100).filter(|_| bucket.try_take(at)).count()
+        };
+        assert_eq!(admitted(1.0), 10);
+        assert_eq!(admitted(1.0), 0);
+        assert_eq!(admitted(2.0), 2);
+        assert_eq!(admitted(1.5), 0, "an earlier time adds nothing");
+        assert_eq!(admitted(4.1), 4);
+        assert_eq!(admitted(1000.0), 10);
     }
 }
