@@ -7,6 +7,20 @@
 //!                                             \-> tunnel                                              -> respond -> log
 //! ```
 //!
+//! The modules are in eight *rooms*. A room uses only rooms below it. Its file lists them after its
+//! purpose, and a test in `xtask` checks that list.
+//!
+//! ```text
+//!   control      DataPlane, worker threads
+//!   downstream   sockets and connections of clients, tunnels, datagrams
+//!   request      the phases of one request, its response and its record
+//!   state        Gateways, policies, the context of workers and connections, metrics
+//!   upstream     backends, endpoints, pools
+//!   protocol     TCP, certificates, HTTP/1.1, HTTP/2, HTTP/3, gRPC
+//!   tenancy      budgets, shares, the scheduler, quotas
+//!   base         settings, causes, counters, timers, reused memory
+//! ```
+//!
 //! **Invariants**
 //! - The socket of a connection determines its Gateway and listener port. Only on a shared address, the server name or the Host
 //!   header selects one of its members.

@@ -9,4 +9,5 @@ mod packages;
 mod pages;
 mod plot;
 mod purity;
+mod rooms;
 mod source;

@@ -16,7 +16,7 @@ const KNOWN: &[(&str, usize)] = &[
 ];
 
 /// Uses between the modules of one parent, each with a place where it is.
-type Uses = BTreeMap<String, BTreeMap<String, String>>;
+pub(super) type Uses = BTreeMap<String, BTreeMap<String, String>>;
 
 #[test]
 fn modules_form_no_cycle() {
@@ -49,8 +49,27 @@ fn modules_form_no_cycle() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[test]
+fn a_cycle_through_an_imported_parent_is_found() {
+    let package = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(package.path().join("src/room")).unwrap();
+    for (file, text) in [
+        ("src/lib.rs", "mod room;"),
+        ("src/room.rs", "mod a; mod b;"),
+        ("src/room/a.rs", "use crate::room::b::B;"),
+        ("src/room/b.rs", "use crate::room; struct B(room::a::A);"),
+    ] {
+        std::fs::write(package.path().join(file), text).unwrap();
+    }
+    let siblings = between_siblings(&source::modules(package.path()));
+    let members = in_cycles(&siblings[&vec!["room".to_owned()]]);
+    assert_eq!(members.into_iter().collect::<Vec<_>>(), ["a", "b"]);
+}
+
 /// For each module, the uses between its children.
-fn between_siblings(modules: &BTreeMap<ModulePath, Module>) -> BTreeMap<ModulePath, Uses> {
+pub(super) fn between_siblings(
+    modules: &BTreeMap<ModulePath, Module>,
+) -> BTreeMap<ModulePath, Uses> {
     let used = |module: &Module| source::paths(&module.tokens);
     let used: BTreeMap<_, _> = modules
         .iter()
@@ -83,7 +102,7 @@ fn between_siblings(modules: &BTreeMap<ModulePath, Module>) -> BTreeMap<ModulePa
     siblings
 }
 
-/// The module that defines what `path` names in the module `from`. Follows `pub use`, at most `depth` times.
+/// The module that defines what `path` names in the module `from`. Follows `use` and `pub use`, at most `depth` times.
 fn resolve(
     used: &BTreeMap<&ModulePath, Vec<Used>>,
     from: &ModulePath,
@@ -101,7 +120,12 @@ fn resolve(
         first => {
             module.push(first.to_owned());
             if !used.contains_key(&module) {
-                return None;
+                // After `use crate::a;`, the path `a::b` can name a sibling of this module.
+                let import = used[from].iter().find(|import| {
+                    import.imported_as.as_deref() == Some(first) && import.path[0] != first
+                })?;
+                let whole = [&import.path, &rest[1..]].concat();
+                return resolve(used, from, &whole, depth.checked_sub(1)?);
             }
         }
     }
