@@ -86,7 +86,8 @@ impl Level {
         Self(number).max(Self::FIRST)
     }
 
-    /// The level that an encoded entry needs. One that this program cannot decode counts as [`Level::FIRST`]: each shard refuses it.
+    /// The level that an encoded entry needs. One that this program cannot decode has the level
+    /// that its number states: each shard refuses it.
     pub fn of_entry(key: &[u8], bytes: &[u8]) -> Self {
         Self::of_key(key).max(Self::of_value(bytes))
     }
@@ -103,17 +104,15 @@ impl Level {
     }
 
     fn of_value(bytes: &[u8]) -> Self {
-        if let Some(level) = GatewayEntry::marked_level(bytes) {
-            return level;
-        }
-        // Rules are most of the entries, and need not be decoded.
+        let marked = GatewayEntry::marked_level(bytes).unwrap_or(Self::FIRST);
+        // The mark covers all parts of other entries. Most are rules, and need not be decoded.
         if !GatewayEntry::is_listener_with_extensions(bytes) {
-            return Self::FIRST;
+            return marked;
         }
         let Ok(GatewayEntry::Listener(listener)) = decode("entry", bytes) else {
-            return Self::FIRST;
+            return marked;
         };
-        listener.client_settings.level()
+        marked.max(listener.level())
     }
 
     /// The level that operations on entries need.
@@ -138,12 +137,12 @@ impl fmt::Display for Level {
 }
 
 impl GatewayEntry {
-    /// The level that the number of the encoded entry states. For the client settings of a
-    /// listener, [`Level::of_entry`] decodes the entry instead.
+    /// The level that the number of the encoded entry states. It omits some parts of a listener,
+    /// so [`Level::of_entry`] also decodes that entry.
     fn level_to_mark(&self) -> Level {
         match self {
             Self::Gateway(gateway) => gateway.level(),
-            Self::Listener(listener) => listener.level_without_client_settings(),
+            Self::Listener(listener) => listener.level_to_mark(),
             Self::Rule(rule) => rule.level(),
             Self::StreamRule(rule) => rule.level(),
             Self::Policy(policy) => policy.level(),

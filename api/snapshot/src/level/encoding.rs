@@ -4,6 +4,7 @@
 //! authorizer. They reject an unknown number.
 //!
 //! An entry that needs format level 3 or higher has one of [`MARKS`] added to its number, so that its level is known without decoding it.
+//! Only a listener with filters or client settings can need more than its mark states.
 //!
 //! A rule with a [`RuleSpec::stand_in`] is encoded as that stand-in, with the real rule in a field that older shards ignore. They would
 //! reject the whole revision otherwise, and hold back all changes of the Gateway until the last of them is upgraded.
@@ -22,7 +23,7 @@ const MARKS: [(Level, u8); Level::MAX.0 as usize - 2] = [(Level(4), 32), (Level(
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.
     pub(super) fn is_listener_with_extensions(bytes: &[u8]) -> bool {
-        number(bytes) == Some(5)
+        number(bytes).is_some_and(|number| without_mark(number.into()) == 5)
     }
 
     /// The level that the number of an encoded entry states, if any.
@@ -37,6 +38,10 @@ fn mark_in(number: i64) -> Option<(Level, u8)> {
     MARKS
         .into_iter()
         .find(|(_, mark)| number >= i64::from(*mark))
+}
+
+fn without_mark(number: i64) -> i64 {
+    number - mark_in(number).map_or(0, |(_, mark)| i64::from(mark))
 }
 
 fn number(bytes: &[u8]) -> Option<u8> {
@@ -71,10 +76,7 @@ impl<C> Encode<C> for GatewayEntry {
 
 impl<C> Decode<'_, C> for GatewayEntry {
     fn decode(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Self, decode::Error> {
-        let (length, mut number) = (decoder.array()?, decoder.i64()?);
-        if let Some((_, mark)) = mark_in(number) {
-            number -= i64::from(mark);
-        }
+        let (length, number) = (decoder.array()?, without_mark(decoder.i64()?));
         match (length, number, decoder.array()?) {
             (Some(2), 0, Some(1)) => decoder.decode().map(Self::Gateway),
             (Some(2), 1 | 5, Some(1)) => decoder.decode().map(Self::Listener),

@@ -31,8 +31,9 @@ struct_levels! {
 }
 
 impl ListenerSpec {
-    /// The level of all fields but the client settings, which the number of the entry omits.
-    pub(super) fn level_without_client_settings(&self) -> Level {
+    /// The level that the number of the entry states. It omits the client settings and two filters,
+    /// because released entries must keep their bytes.
+    pub(super) fn level_to_mark(&self) -> Level {
         let Self {
             port: _,
             protocol,
@@ -43,7 +44,6 @@ impl ListenerSpec {
             client_settings: _,
             is_closed: _,
         } = self;
-        // Translate refuses these two on a listener, and released programs do not count them here.
         let filters = filters
             .iter()
             .filter(|filter| !matches!(filter, Filter::WhileAsleep { .. } | Filter::Actions(_)));
@@ -52,6 +52,14 @@ impl ListenerSpec {
             .fold(protocol.level(), Level::max)
             .max(certificates.level())
             .max(client_validation.level())
+    }
+}
+
+impl NeedsLevel for ListenerSpec {
+    fn level(&self) -> Level {
+        self.level_to_mark()
+            .max(self.filters.level())
+            .max(self.client_settings.level())
     }
 }
 

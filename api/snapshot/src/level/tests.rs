@@ -329,9 +329,25 @@ fn a_query_a_variable_or_a_later_option_raises_the_level_of_an_authorizer() {
     check(ext_auth("", |new| new.failure_status = Some(500)), 4);
 }
 
-/// FIXME: such a listener should need level 4. The mark of its filter hides its client settings.
 #[test]
-fn a_marked_listener_has_only_the_level_of_its_mark() {
-    let asks = Filter::ExternalAuth(Box::new(authorizer(backend(Trust::Unverified), "")));
-    check(listener(vec![asks], vec![ClientField::Alpn(Vec::new())]), 3);
+fn a_listener_needs_the_highest_level_of_its_parts_whatever_its_mark() {
+    let asks = |trust| Filter::ExternalAuth(Box::new(authorizer(backend(trust), "")));
+    let actions = || Filter::Actions(vec![Action::default()]);
+    for (filters, number, of_filters) in [
+        (vec![asks(Trust::System)], 5, 1),
+        (vec![asks(Trust::Unverified)], 21, 3),
+        (vec![actions()], 5, 4),
+        (vec![asks(Trust::Unverified), actions()], 21, 4),
+    ] {
+        for (field, of_field) in [
+            (ClientField::ProxyProtocol(None), 1),
+            (ClientField::HeaderCase(HeaderCase::Lower), 2),
+            (ClientField::Alpn(Vec::new()), 4),
+            (ClientField::Http3(Http3::default()), 4),
+        ] {
+            let entry = listener(filters.clone(), vec![field]);
+            assert_eq!(encode(&entry)[1], number, "the number is the released one");
+            check(entry, u32::max(of_filters, of_field));
+        }
+    }
 }
