@@ -5,6 +5,7 @@
 mod action;
 mod address;
 mod client;
+mod client_kind;
 mod cors;
 mod external_auth;
 mod filter;
@@ -40,6 +41,7 @@ pub use self::client::{
     ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
     Http3, NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
+pub use self::client_kind::ClientFieldKind;
 pub use self::cors::{Cors, canonical_origin};
 pub use self::external_auth::{AuthProtocol, ExternalAuth};
 pub use self::filter::{Filter, PathChange, Redirect, Rewrite};

@@ -324,7 +324,8 @@ impl<B> SubTable<B> {
             .map(AsRef::as_ref)
     }
 
-    /// The policy of any listener of a TCP port. Use only the fields that are equal for all of them, `ClientField::OF_PORT`.
+    /// The policy of any listener of a TCP port. Use only the fields that are equal for all of them;
+    /// see `ClientFieldKind::is_of_port`.
     pub fn port_policy(&self, port: u16) -> Option<&Arc<ClientPolicy>> {
         if self.0.listener_extensions.is_empty() {
             return None;

@@ -132,47 +132,6 @@ pub struct AddedHeaders {
     pub request_id: bool,
 }
 
-impl ClientField {
-    /// Fields that apply before the listener of a connection is known. They are equal for all listeners of a port.
-    pub const OF_PORT: [&str; 6] = [
-        "proxyProtocol",
-        "timeouts",
-        "limits",
-        "headerCase",
-        "earlyHints",
-        "http3",
-    ];
-    /// The other fields.
-    pub const OF_LISTENER: [&str; 7] = [
-        "clientIP",
-        "tls",
-        "clientCertificate",
-        "paths",
-        "headers",
-        "alpn",
-        "ingressNginx",
-    ];
-
-    /// Its name in the spec.
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::ClientIp(_) => "clientIP",
-            Self::ProxyProtocol(_) => "proxyProtocol",
-            Self::Tls(_) => "tls",
-            Self::ClientCertificate(_) => "clientCertificate",
-            Self::Timeouts(_) => "timeouts",
-            Self::Limits(_) => "limits",
-            Self::Paths(_) => "paths",
-            Self::HeaderCase(_) => "headerCase",
-            Self::Headers(_) => "headers",
-            Self::Alpn(_) => "alpn",
-            Self::EarlyHints(_) => "earlyHints",
-            Self::IngressNginx(_) => "ingressNginx",
-            Self::Http3(_) => "http3",
-        }
-    }
-}
-
 /// Where the address of a request's client comes from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
 pub enum ClientIp {

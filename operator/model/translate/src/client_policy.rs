@@ -4,18 +4,18 @@
 //! change a port that it shares with its Gateway.
 
 mod http3;
+mod protocols;
 
 use std::collections::BTreeMap;
 
 use api::{Kind, ListenerKey, ListenerOwner, ObjectKey, PortKey};
-use api_snapshot::config::{
-    ClientField, ClientSetting, ListenerProtocol, ListenerSpec, PortProtocol, Precedence,
-    TargetLevel, TlsMode,
-};
+use api_snapshot::config::{ClientFieldKind, ClientSetting, ListenerSpec, Precedence, TargetLevel};
 use operator_index::Index;
 use operator_objects::spec::{AllowedNamespaces, ClientPolicy, Gateway, Object};
 
 use self::http3::Http3Ports;
+use self::protocols::has_field;
+pub(crate) use self::protocols::needed_protocols;
 use crate::Settings;
 use crate::policy_attachment::{Candidate, Effect, above, attachments, winner};
 use crate::problem::Problem;
@@ -81,13 +81,15 @@ pub(crate) fn apply(
     let mut effects: BTreeMap<_, Effect> = BTreeMap::new();
     for ((_, listener), own) in listeners.iter_mut().zip(&attached) {
         let (port, protocol) = (listener.port_key(), listener.protocol);
-        for name in field_names().filter(|name| has_field(protocol, name)) {
-            let winner = match ClientField::OF_PORT.contains(&name) {
-                true => ports
+        let kinds = ClientFieldKind::ALL.into_iter();
+        for kind in kinds.filter(|kind| has_field(protocol, *kind)) {
+            let winner = if kind.is_of_port() {
+                ports
                     .get(&port)
-                    .and_then(|of_port| of_port.get(name))
-                    .map(|(policy, field)| (policy, field.as_ref())),
-                false => winner(own, name).map(|winner| (winner.key, winner.policy.field(name))),
+                    .and_then(|of_port| of_port.get(&kind))
+                    .map(|(policy, field)| (policy, field.as_ref()))
+            } else {
+                winner(own, &kind).map(|winner| (winner.key, winner.policy.field(kind)))
             };
             if let Some((policy, Some(field))) = winner {
                 listener.client_settings.push(ClientSetting {
@@ -97,11 +99,11 @@ pub(crate) fn apply(
             }
             for claim in own
                 .iter()
-                .filter(|claim| claim.level >= TargetLevel::Gateway && claim.mentions(name))
+                .filter(|claim| claim.level >= TargetLevel::Gateway && claim.mentions(kind))
             {
-                if name != "http3" || http3.is_for_https(listener) {
+                if kind != ClientFieldKind::Http3 || http3.is_for_https(listener) {
                     let effect = effects.entry((claim.key, claim.target)).or_default();
-                    effect.record(name, claim.key, winner.map(|(policy, _)| policy));
+                    effect.record(kind.name(), claim.key, winner.map(|(policy, _)| policy));
                 }
             }
         }
@@ -110,9 +112,14 @@ pub(crate) fn apply(
     for ((key, listener), own) in listeners.iter().zip(&attached) {
         let outcome = http3.outcome(listener).filter(|_| !listener.is_closed);
         if let Some(Err(problem)) = &outcome {
-            for claim in own.iter().filter(|claim| claim.mentions("http3")) {
+            for claim in own
+                .iter()
+                .filter(|claim| claim.mentions(ClientFieldKind::Http3))
+            {
                 let effect = effects.entry((claim.key, claim.target));
-                effect.and_modify(|effect| effect.refuse("http3", &problem.text));
+                effect.and_modify(|effect| {
+                    effect.refuse(ClientFieldKind::Http3.name(), &problem.text);
+                });
             }
         }
         outcomes.extend(outcome.map(|outcome| (key.clone(), outcome)));
@@ -127,11 +134,12 @@ pub(crate) fn apply(
 }
 
 fn port_settings(claims: &[ClientClaim<'_>]) -> PortSettings {
-    let winners = ClientField::OF_PORT.into_iter().filter_map(|name| {
-        let winner = winner(claims, name)?;
+    let kinds = ClientFieldKind::ALL.into_iter();
+    let winners = kinds.filter(|kind| kind.is_of_port()).filter_map(|kind| {
+        let winner = winner(claims, &kind)?;
         Some((
-            name,
-            (winner.key.clone(), winner.policy.field(name).cloned()),
+            kind,
+            (winner.key.clone(), winner.policy.field(kind).cloned()),
         ))
     });
     winners.collect()
@@ -141,12 +149,16 @@ fn port_settings(claims: &[ClientClaim<'_>]) -> PortSettings {
 pub(crate) fn effect_among_peers(view: &Index, target: &ObjectKey, policy: &ObjectKey) -> Effect {
     let peers: Vec<_> = claims_on(view, target.clone(), TargetLevel::Class, None).collect();
     let mut effect = Effect::default();
-    for name in field_names().filter(|name| {
+    for kind in ClientFieldKind::ALL.into_iter().filter(|kind| {
         peers
             .iter()
-            .any(|peer| peer.key == policy && peer.mentions(name))
+            .any(|peer| peer.key == policy && peer.mentions(*kind))
     }) {
-        effect.record(name, policy, winner(&peers, name).map(|winner| winner.key));
+        effect.record(
+            kind.name(),
+            policy,
+            winner(&peers, &kind).map(|winner| winner.key),
+        );
     }
     effect
 }
@@ -201,58 +213,22 @@ fn claims_on<'a>(
     })
 }
 
-/// Whether a field has an effect on a listener.
-fn has_field(protocol: ListenerProtocol, name: &str) -> bool {
-    match name {
-        "tls" | "alpn" => protocol.terminates_tls(),
-        // Also TLS listeners, because a shard reads the fields of a port from any of its listeners.
-        "http3" => protocol.port_protocol() == PortProtocol::Tls,
-        "clientCertificate" => protocol == ListenerProtocol::Https,
-        "clientIP" | "paths" | "headerCase" | "headers" | "earlyHints" => {
-            matches!(protocol, ListenerProtocol::Http | ListenerProtocol::Https)
-        }
-        _ => protocol != ListenerProtocol::Udp,
-    }
-}
-
-/// For a policy that fits no listener, each field with the protocols of [`has_field`]: `http3 needs HTTPS`.
-pub(crate) fn needed_protocols(policy: &ClientPolicy) -> impl Iterator<Item = String> {
-    let names = field_names().filter(|name| policy.field(name).is_some());
-    names.map(|name| {
-        let has = |protocol| has_field(protocol, name);
-        let protocols = match (has(ListenerProtocol::Tcp), has(ListenerProtocol::Http)) {
-            (true, _) => "a protocol other than UDP",
-            (false, true) => "HTTP or HTTPS",
-            // A TLS listener only holds the field for its port.
-            _ if name != "http3" && has(ListenerProtocol::Tls(TlsMode::Terminate)) => {
-                "HTTPS, or TLS with the mode Terminate"
-            }
-            _ => "HTTPS",
-        };
-        format!("{name} needs {protocols}")
-    })
-}
-
 impl ClientClaim<'_> {
     /// Whether its policy sets or disables a field.
-    fn mentions(&self, field: &str) -> bool {
-        self.policy.field(field).is_some() || self.policy.disabled.iter().any(|name| name == field)
+    fn mentions(&self, kind: ClientFieldKind) -> bool {
+        self.policy.field(kind).is_some() || self.policy.disabled.contains(&kind)
     }
 }
 
 impl Candidate for ClientClaim<'_> {
-    fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
-        let strategy = match self.policy.overrides && self.policy.field(field).is_some() {
+    type Field = ClientFieldKind;
+
+    fn precedence(&self, &kind: &ClientFieldKind) -> Option<Precedence<'_>> {
+        let strategy = match self.policy.overrides && self.policy.field(kind).is_some() {
             true => api_snapshot::config::Strategy::Overrides,
             false => api_snapshot::config::Strategy::Defaults,
         };
-        self.mentions(field)
+        self.mentions(kind)
             .then(|| Precedence::new(self.key, self.policy.meta.created_at, self.level, strategy))
     }
-}
-
-fn field_names() -> impl Iterator<Item = &'static str> {
-    ClientField::OF_PORT
-        .into_iter()
-        .chain(ClientField::OF_LISTENER)
 }

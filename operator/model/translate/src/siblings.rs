@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{BackendKey, Name, ObjectKey, PortKey, Timestamp};
-use api_snapshot::config::{ClientField, PortProtocol};
+use api_snapshot::config::{ClientField, ClientFieldKind, PortProtocol};
 use operator_index::{Index, Parent};
 
 pub(crate) use self::index::SiblingIndex;
@@ -126,7 +126,7 @@ impl Mark {
 }
 
 /// For each field of a port, the ClientPolicy that wins, with its value unless it disables the field.
-pub(crate) type PortSettings = BTreeMap<&'static str, (ObjectKey, Option<ClientField>)>;
+pub(crate) type PortSettings = BTreeMap<ClientFieldKind, (ObjectKey, Option<ClientField>)>;
 
 /// What one translation has held and asked.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use crate::common::golden;
 
 use crate::common;
 use api::{GatewayKey, Kind, Timestamp};
-use api_snapshot::config::{ClientField, ClientIp, ClientLimits, PathHandling};
+use api_snapshot::config::{ClientField, ClientFieldKind, ClientIp, ClientLimits, PathHandling};
 use golden::Loaded;
 use operator_objects::spec::{ClientPolicy, Event, Meta, Object, PolicyTargetRef};
 use operator_translate::Translation;
@@ -89,21 +89,21 @@ fn a_policy() -> impl Strategy<Value = ClientPolicy> {
                 targets: targets.into_iter().map(reference).collect(),
                 overrides,
                 fields,
-                disabled: disabled.iter().map(|field| field.name().into()).collect(),
+                disabled: disabled.iter().map(ClientField::kind).collect(),
                 mistakes: Vec::new(),
             },
         )
 }
 
 /// The policy whose field a listener gets. `policies` are sorted by age and name.
-fn oracle<'a>(
-    policies: &'a [ClientPolicy],
+fn oracle(
+    policies: &[ClientPolicy],
     listener: usize,
-    field: &str,
-) -> Option<&'a ClientPolicy> {
+    field: ClientFieldKind,
+) -> Option<&ClientPolicy> {
     let mut levels: Vec<&[Target]> = vec![&[CLASS], &[TENANT], &[GATEWAY]];
     match listener {
-        0..3 if field == "limits" => levels.push(&LISTENERS[..2]), // the Gateway owns port 80
+        0..3 if field == ClientFieldKind::Limits => levels.push(&LISTENERS[..2]), // the Gateway owns port 80
         0..2 => levels.push(&LISTENERS[listener..=listener]),
         _ => levels.extend([&[SET], &LISTENERS[listener..=listener]]),
     }
@@ -125,7 +125,7 @@ fn oracle<'a>(
         .iter()
         .rev()
         .flat_map(on)
-        .find(|policy| sets(policy) || policy.disabled.contains(&field.to_owned()));
+        .find(|policy| sets(policy) || policy.disabled.contains(&field));
     overriding.or(most_specific.filter(sets))
 }
 
@@ -161,7 +161,7 @@ fn check(steps: Vec<(ClientPolicy, bool)>) {
                     .map(|setting| setting.policy.clone());
                 assert_eq!(
                     actual,
-                    oracle(&policies, listener, field.name()).map(key),
+                    oracle(&policies, listener, field.kind()).map(key),
                     "listener {listener}, {field:?}"
                 );
             }

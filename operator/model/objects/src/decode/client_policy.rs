@@ -3,9 +3,9 @@
 use api::{Problem, problem};
 use api_pool::client_policy::{self as crd, ClientPolicySpec};
 use api_snapshot::config::{
-    AddedHeaders, AddressRange, CertificateDetail, ClientField, ClientIp, ClientLimits,
-    ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates, HeaderCase,
-    Http3, NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
+    AddedHeaders, AddressRange, CertificateDetail, ClientField, ClientFieldKind, ClientIp,
+    ClientLimits, ClientTimeouts, DotSegments, EarlyHints, EncodedSlash, ForwardedCertificates,
+    HeaderCase, Http3, NginxHeaders, PathHandling, ProxyProtocol, TlsParameters,
 };
 use ipnet::IpNet;
 use serde_json::Value;
@@ -63,7 +63,11 @@ pub(super) fn policy(object: &Value, meta: Meta) -> Result<Object, Problem> {
         meta,
         targets: target_refs(object),
         overrides: spec.strategy.as_deref() == Some("Overrides"),
-        disabled: spec.disable,
+        disabled: spec
+            .disable
+            .iter()
+            .filter_map(|name| ClientFieldKind::from_name(name))
+            .collect(),
         mistakes,
         fields: fields.into_iter().flatten().collect(),
     }))

@@ -1,7 +1,7 @@
 //! ClientPolicy.
 
 use api::{Problem, problem};
-use api_snapshot::config::ClientField;
+use api_snapshot::config::{ClientField, ClientFieldKind};
 use api_snapshot::{Level, NeedsLevel};
 
 use super::meta::Meta;
@@ -17,7 +17,7 @@ pub struct ClientPolicy {
     /// Whether `spec.strategy` is Overrides.
     pub overrides: bool,
     /// `spec.disable`.
-    pub disabled: Vec<String>,
+    pub disabled: Vec<ClientFieldKind>,
     /// The valid fields.
     pub fields: Vec<ClientField>,
     /// Why the other fields are omitted.
@@ -25,9 +25,9 @@ pub struct ClientPolicy {
 }
 
 impl ClientPolicy {
-    /// The value of a field, by its name in the spec.
-    pub fn field(&self, name: &str) -> Option<&ClientField> {
-        self.fields.iter().find(|field| field.name() == name)
+    /// The value of a field, if the policy sets it.
+    pub fn field(&self, kind: ClientFieldKind) -> Option<&ClientField> {
+        self.fields.iter().find(|field| field.kind() == kind)
     }
 
     pub(super) fn level(&self) -> Level {
@@ -52,7 +52,18 @@ impl ClientPolicy {
                     ("paths.dotSegments", true)
                 }
                 // A field that restricts clients must fail closed instead.
-ClientField::ClientIp(_) | ClientField::ProxyProtocol(_) | ClientField::Tls(_) | ClientField::ClientCertificate(_) | ClientField::Timeouts(_) | ClientField::Limits(_) | ClientField::HeaderCase(_) | ClientField::Headers(_) | ClientField::Alpn(_) | ClientField::EarlyHints(_) | ClientField::IngressNginx(_) | ClientField::Http3(_) => (field.name(), false),
+                ClientField::ClientIp(_)
+                | ClientField::ProxyProtocol(_)
+                | ClientField::Tls(_)
+                | ClientField::ClientCertificate(_)
+                | ClientField::Timeouts(_)
+                | ClientField::Limits(_)
+                | ClientField::HeaderCase(_)
+                | ClientField::Headers(_)
+                | ClientField::Alpn(_)
+                | ClientField::EarlyHints(_)
+                | ClientField::IngressNginx(_)
+                | ClientField::Http3(_) => (field.name(), false),
             };
             mistakes.push(problem!("spec.{name}", "needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
             ));

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use api::condition::Reason;
 use api::{ListenerKey, PortKey};
-use api_snapshot::config::{ClientField, Http3, ListenerProtocol, ListenerSpec, PortProtocol};
+use api_snapshot::config::{
+    ClientField, ClientFieldKind, Http3, ListenerProtocol, ListenerSpec, PortProtocol,
+};
 use operator_index::Index;
 
 use crate::Settings;
@@ -44,10 +46,10 @@ impl Http3Ports {
         siblings: &mut Siblings<'_>,
     ) {
         let has_proxy_protocol = matches!(
-            own.get("proxyProtocol"),
+            own.get(&ClientFieldKind::ProxyProtocol),
             Some((_, Some(ClientField::ProxyProtocol(Some(_)))))
         );
-        let Some((_, field @ Some(_))) = own.get_mut("http3") else {
+        let Some((_, field @ Some(_))) = own.get_mut(&ClientFieldKind::Http3) else {
             return;
         };
         // HTTP/3 is off now, unless the last arm below restores the field.
@@ -128,7 +130,7 @@ impl Http3Ports {
 
 /// Keeps the UDP port from later ListenerSets. Otherwise, another tenant's UDPRoute could get the packets of the clients.
 pub(super) fn reserve(port: PortKey, settings: &PortSettings, siblings: &mut Siblings<'_>) {
-    if let Some((_, Some(_))) = settings.get("http3") {
+    if let Some((_, Some(_))) = settings.get(&ClientFieldKind::Http3) {
         siblings.hold(Mark::Protocol(PortKey::udp(port.port), PortProtocol::Tls));
     }
 }

@@ -10,12 +10,15 @@ use crate::status::Condition;
 
 /// A policy on one target, which competes with others for fields.
 pub(crate) trait Candidate {
+    /// What identifies a field of this kind of policy.
+    type Field: ?Sized;
+
     /// `None` unless the policy sets or disables the field.
-    fn precedence(&self, field: &str) -> Option<Precedence<'_>>;
+    fn precedence(&self, field: &Self::Field) -> Option<Precedence<'_>>;
 }
 
 /// The claim that decides about a field.
-pub(crate) fn winner<'a, C: Candidate>(claims: &'a [C], field: &str) -> Option<&'a C> {
+pub(crate) fn winner<'a, C: Candidate>(claims: &'a [C], field: &C::Field) -> Option<&'a C> {
     let ranked = claims
         .iter()
         .filter_map(|claim| Some((claim.precedence(field)?, claim)));

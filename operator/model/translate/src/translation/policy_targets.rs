@@ -3,7 +3,6 @@
 use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use api_pool::DEFAULT_TENANT;
-use api_snapshot::config::ClientField;
 use api_snapshot::tenancy::Sharing;
 use operator_index::{Dirty, Index, POLICIES_MAX};
 use operator_objects::spec::{ClientPolicy, ParentRef, PolicyTargetRef};
@@ -124,9 +123,7 @@ impl Translation {
             }
         };
         let mut accepted = Condition::accepted(problem, "the policy is accepted", generation);
-        let has_listener_field = ClientField::OF_LISTENER
-            .iter()
-            .any(|name| policy.field(name).is_some());
+        let has_listener_field = policy.fields.iter().any(|field| !field.kind().is_of_port());
         if has_listener_field && self.is_front(reference, gateway.as_ref()) {
             accepted.message.to_mut().push_str("; only the fields of ports apply to the members of this shared address: for the others, target their GatewayClass");
         }

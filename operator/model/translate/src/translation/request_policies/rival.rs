@@ -31,6 +31,8 @@ fn layer_of<'a>(rival: &'a Rival<'_>, name: &str) -> Option<Layer<'a>> {
 }
 
 impl Candidate for Rival<'_> {
+    type Field = str;
+
     fn precedence(&self, field: &str) -> Option<Precedence<'_>> {
         let (key, level, content) = *self;
         let (_, strategy) = content.claims().find(|(name, _)| *name == field)?;
