@@ -53,6 +53,15 @@ jobs:
           echo "SHARDWAY_CACHE=$HOME/.cache/shardway" >> "$GITHUB_ENV"
       # Compiled dependencies and tools. `cargo xtask` bounds the size of the folder.
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        if: ${{ !inputs.job }}
+        with:
+          path: ${{ env.SHARDWAY_CACHE }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
+          restore-keys: ubuntu-24.04-
+      # The jobs of --full only restore it. A saved key cannot be replaced, so the first job to finish
+      # would fix its content, and a key for each job would exceed GitHub's 10 GB for all caches.
+      - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+        if: ${{ inputs.job }}
         with:
           path: ${{ env.SHARDWAY_CACHE }}
           key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}

@@ -106,6 +106,7 @@ impl Problem {
     }
 }
 
+/// An empty problem. Its reason is only a placeholder, because [`Reason`] has no empty value.
 impl Default for Problem {
     fn default() -> Self {
         Self::invalid("")

@@ -50,7 +50,7 @@ impl TokenBucket {
     }
 
     /// The part of the burst that is available: 1 if the bucket is full.
-    pub fn level(&mut self, now: Duration) -> f64 {
+    pub fn fraction_available(&mut self, now: Duration) -> f64 {
         self.refill(now);
         self.tokens / self.burst
     }

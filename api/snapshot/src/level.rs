@@ -32,6 +32,10 @@ use serde::{Deserialize, Serialize};
 pub use self::needs::NeedsLevel;
 use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
 
+/// The CBOR variant number of [`GatewayEntryKey::Rule`]. The keys of Gateways and listeners have the
+/// lower ones.
+const RULE_KEY_NUMBER: u8 = 2;
+
 /// A format level. Nothing that is committed needs more than the active level of the state.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize,
@@ -87,7 +91,7 @@ impl Level {
     }
 
     /// The level that an encoded entry needs. One that this program cannot decode has the level
-    /// that its number states: each shard refuses it.
+    /// that its variant number states (see `level/encoding.rs`): each shard refuses it.
     pub fn of_entry(key: &[u8], bytes: &[u8]) -> Self {
         Self::of_key(key).max(Self::of_value(bytes))
     }
@@ -96,7 +100,7 @@ impl Level {
         let mut decoder = minicbor::Decoder::new(key);
         match decoder.array().and_then(|_| decoder.u8()) {
             // The keys of Gateways, listeners and rules are most keys, and need not be decoded.
-            Ok(0..=2) | Err(_) => Self::FIRST,
+            Ok(0..=RULE_KEY_NUMBER) | Err(_) => Self::FIRST,
             Ok(_) => {
                 decode::<GatewayEntryKey>("entry key", key).map_or(Self::FIRST, |key| key.level())
             }
@@ -137,8 +141,11 @@ impl fmt::Display for Level {
 }
 
 impl GatewayEntry {
-    /// The level that the number of the encoded entry states. It omits some parts of a listener,
-    /// so [`Level::of_entry`] also decodes that entry.
+    /// The level that the encoding of this entry states.
+    ///
+    /// An encoded entry begins with the number of its variant. From level 3 on, an offset for the
+    /// level, the *mark*, is added to that number. The mark omits some parts of a listener, so
+    /// [`Level::of_entry`] also decodes that entry.
     fn level_to_mark(&self) -> Level {
         match self {
             Self::Gateway(gateway) => gateway.level(),

@@ -45,9 +45,9 @@ fn replace(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
     }
     let temporary = file.with_added_extension(format!("{}.new", std::process::id()));
     let options = Options {
-        temporary: Temporary::Unused(temporary),
+        temporary: Temporary::FailIfPresent(temporary),
         access: Access::Owner,
-        durability: Durability::OldOrNew,
+        durability: Durability::FileSynced,
     };
     api_atomic_file::replace(file, bytes, options)
 }

@@ -27,9 +27,9 @@ pub(crate) fn recovered_file(data: &Path) -> PathBuf {
 /// Writes [`recovered_file`]. It is durable and complete when this returns.
 pub(super) fn save_recovered(data: &Path, backup: &[u8]) -> io::Result<()> {
     let options = Options {
-        temporary: Temporary::Reserved(data.join("recovered.new")),
+        temporary: Temporary::RemoveIfPresent(data.join("recovered.new")),
         access: Access::Owner,
-        durability: Durability::New,
+        durability: Durability::FileAndFolderSynced,
     };
     api_atomic_file::replace(&recovered_file(data), backup, options)
 }

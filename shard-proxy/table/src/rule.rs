@@ -199,11 +199,13 @@ impl<B> Rule<B> {
         let extensions = RuleExtensions::take(&mut spec)?;
         let mut steps = Step::of_filters(spec.filters, make_backend)?;
         if extensions.as_ref().is_some_and(|of| of.has_session()) {
-            let last_check = steps.iter().rposition(|step| step.properties().is_check);
+            let last_check = steps
+                .iter()
+                .rposition(|step| step.properties().needs_body_or_service);
             steps.insert(last_check.map_or(0, |at| at + 1), Step::Session);
         }
         let mut properties = steps.iter().map(Step::properties);
-        let has_checks = properties.any(|step| step.is_check || step.depends_on_path);
+        let has_checks = properties.any(|step| step.needs_body_or_service || step.depends_on_path);
         let mut matches: Box<[CompiledMatch]> = spec
             .matches
             .into_iter()

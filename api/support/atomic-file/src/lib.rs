@@ -12,6 +12,12 @@
 //!
 //! It deliberately does not know: who else writes the file, and which names a watcher of the
 //! folder ignores. The caller holds the lock and names the temporary file.
+//!
+//! Two writers replace files without this crate:
+//! - `operator/model/status/src/folder.rs` swaps a status file with a spare one
+//!   (`RENAME_EXCHANGE`), so that no inode is created or freed.
+//! - The Raft store (`operator/replicate/consensus/src/store`) writes through its own interface to
+//!   the disk, so that tests can simulate failures.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
@@ -33,9 +39,9 @@ pub struct Options {
 #[derive(Debug)]
 pub enum Temporary {
     /// No other writer uses this path now, so a file there was left by a crash and is removed.
-    Reserved(PathBuf),
+    RemoveIfPresent(PathBuf),
     /// A file at this path can belong to another writer, so it stays and the write fails.
-    Unused(PathBuf),
+    FailIfPresent(PathBuf),
 }
 
 /// The permissions of the new file.
@@ -56,9 +62,9 @@ pub enum Durability {
     /// Nothing is synced, so the file can be empty afterwards.
     Unsynced,
     /// The content is synced before the rename, so the file has its old or its new content.
-    OldOrNew,
+    FileSynced,
     /// The folder is synced too, so the file has its new content.
-    New,
+    FileAndFolderSynced,
 }
 
 /// Creates or replaces the file at `path`. A link at `path` is replaced, not followed.
@@ -77,9 +83,9 @@ pub fn replace(path: &Path, content: &[u8], options: Options) -> io::Result<()> 
 /// As for [`replace`].
 pub fn write_private(path: &Path, text: &str) -> io::Result<()> {
     let options = Options {
-        temporary: Temporary::Reserved(path.with_added_extension("new")),
+        temporary: Temporary::RemoveIfPresent(path.with_added_extension("new")),
         access: Access::Owner,
-        durability: Durability::New,
+        durability: Durability::FileAndFolderSynced,
     };
     replace(path, text.as_bytes(), options)
 }
@@ -90,8 +96,8 @@ fn replace_with(
     write: impl FnOnce(&mut File) -> io::Result<()>,
 ) -> io::Result<()> {
     let temporary = match &options.temporary {
-        Temporary::Reserved(temporary) => remove_leftover(temporary).map(|()| temporary)?,
-        Temporary::Unused(temporary) => temporary,
+        Temporary::RemoveIfPresent(temporary) => remove_leftover(temporary).map(|()| temporary)?,
+        Temporary::FailIfPresent(temporary) => temporary,
     };
     let mode = match options.access {
         Access::Owner | Access::Like(_) => 0o600,
@@ -106,7 +112,7 @@ fn replace_with(
         .and_then(|()| close(file, &options))
         .and_then(|()| fs::rename(temporary, path))
         .inspect_err(|_| drop(fs::remove_file(temporary)))?;
-    if options.durability == Durability::New {
+    if options.durability == Durability::FileAndFolderSynced {
         File::open(folder_of(path))?.sync_all()?;
     }
     Ok(())
@@ -129,7 +135,7 @@ fn close(file: File, options: &Options) -> io::Result<()> {
     }
     match options.durability {
         Durability::Unsynced => Ok(()),
-        Durability::OldOrNew | Durability::New => file.sync_all(),
+        Durability::FileSynced | Durability::FileAndFolderSynced => file.sync_all(),
     }
 }
 

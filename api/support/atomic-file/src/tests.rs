@@ -26,9 +26,9 @@ impl Folder {
 
     fn options(&self, access: Access) -> Options {
         Options {
-            temporary: Temporary::Reserved(self.temporary.clone()),
+            temporary: Temporary::RemoveIfPresent(self.temporary.clone()),
             access,
-            durability: Durability::New,
+            durability: Durability::FileAndFolderSynced,
         }
     }
 
@@ -117,7 +117,7 @@ fn the_temporary_file_of_another_writer_stays() {
     let folder = Folder::new();
     fs::write(&folder.temporary, "theirs").unwrap();
     let options = Options {
-        temporary: Temporary::Unused(folder.temporary.clone()),
+        temporary: Temporary::FailIfPresent(folder.temporary.clone()),
         ..folder.options(Access::Owner)
     };
     let error = replace(&folder.file, b"new", options).unwrap_err();

@@ -50,7 +50,7 @@ impl LastWrites {
             .create(path.with_file_name(""))?;
         let temporary = path.with_extension(format!("{}.new", std::process::id()));
         let options = Options {
-            temporary: Temporary::Reserved(temporary),
+            temporary: Temporary::RemoveIfPresent(temporary),
             access: Access::Umask,
             durability: Durability::Unsynced,
         };

@@ -126,6 +126,8 @@ pub fn defects(status: &Value) -> Vec<Defect> {
                     reason,
                     message,
                     listener: listener.map(str::to_owned),
+                    // `Invalid` is a placeholder, because a written status can have a reason that
+                    // this version does not know. Readers use the `reason` of the defect.
                     problems: vec![Problem::invalid(text("message"))],
                 });
             }

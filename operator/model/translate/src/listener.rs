@@ -182,8 +182,15 @@ impl CertificateResolver<'_> {
             if let Err(problem) = self.resolve_certificate(secret, listener) {
                 let field = format_args!("tls.certificateRefs[{index}]");
                 listener.unresolved.push(match listener.offer {
- Some(_) => Problem::new(problem.reason, format!("the certificate of the platform has a problem: {problem}; ask the platform team")),
- None => problem.at(field) });
+                    Some(_) => Problem::new(
+                        problem.reason,
+                        format!(
+                            "the certificate of the platform has a problem: {problem}; \
+                             ask the platform team"
+                        ),
+                    ),
+                    None => problem.at(field),
+                });
             }
         }
         if over_limit > 0 {

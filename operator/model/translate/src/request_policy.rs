@@ -86,7 +86,7 @@ pub(crate) fn resolve(
         )
     });
     if let Some(problem) = not_permitted {
-        // Without the field, the operator does not read the Secret.
+        // Drop every field with data in another namespace, so that the operator does not read it.
         fields.retain(|field| {
             let mut data = field.data().into_iter();
             data.all(|key| key.object.namespace == *from.namespace)

@@ -140,7 +140,9 @@ fn backends(
         let target = target(context, &backend.backend_ref, report);
         let at = format!("{at}.filters");
         let filters = if backend.filters.iter().any(HttpFilter::can_refuse) {
-            unresolved.push(Problem::new(Reason::InvalidFilter, "ExternalAuth and ExtensionRef are not supported on a backendRef, so its requests get status 500; move them to the rule").at(&at));
+            let message = "ExternalAuth and ExtensionRef are not supported on a backendRef, so its \
+                 requests get status 500; move them to the rule";
+            unresolved.push(Problem::new(Reason::InvalidFilter, message).at(&at));
             Ok(vec![FAILING_FILTER])
         } else {
             reject_cors(&backend.filters, &at)

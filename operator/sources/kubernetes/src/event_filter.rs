@@ -58,10 +58,11 @@ impl RateLimit {
     }
 
     fn try_take(&mut self, tenant: TenantId, now: Duration) -> bool {
-        if self.all.level(now) > RESERVE {
+        if self.all.fraction_available(now) > RESERVE {
             return self.all.try_take(now);
         }
-        self.shares.retain(|_, share| share.level(now) < 1.0);
+        self.shares
+            .retain(|_, share| share.fraction_available(now) < 1.0);
         let share = self.shares.entry(tenant);
         let share = share.or_insert_with(|| TokenBucket::new(ONE_TENANT.0, ONE_TENANT.1, now));
         share.has_token(now) && self.all.try_take(now) && share.try_take(now)

@@ -256,7 +256,7 @@ impl DirSource {
             return Ok(());
         }
         let options = Options {
-            temporary: Temporary::Reserved(self.additions_file.with_extension("new")),
+            temporary: Temporary::RemoveIfPresent(self.additions_file.with_extension("new")),
             access: Access::Umask,
             durability: Durability::Unsynced,
         };

@@ -103,9 +103,9 @@ impl Lock {
             (None, Readers::Usual) => Access::Umask,
         };
         let options = Options {
-            temporary: Temporary::Reserved(temporary),
+            temporary: Temporary::RemoveIfPresent(temporary),
             access,
-            durability: Durability::OldOrNew,
+            durability: Durability::FileSynced,
         };
         api_atomic_file::replace(&path, &file.encode(), options)
     }

@@ -103,7 +103,7 @@ fn run_named_tests(text: &str) -> Result<(), String> {
 fn run_stages(stages: &mut Stages, options: &Options) -> Result<(), String> {
     if options.tier() == Tier::First {
         let nextest = prepare(stages, Scope::Product, ToolsFor::FirstTier)?;
-        return tiers::first(stages, &nextest);
+        return tiers::contributor_tier(stages, &nextest);
     }
     let nextest = prepare(stages, Scope::Workspace, ToolsFor::AllTests)?;
     let mut run = Run {

@@ -245,16 +245,19 @@ fn route_request(
     };
     connection.state.logins.set_client(forwarded_client);
     record.forwarded_client = forwarded_client;
-    let is_matched_at_once = listener.is_none_or(|listener| !listener.has_filters())
+    // Filters of the listener and login paths can change the match.
+    let can_match_before_steps = listener.is_none_or(|listener| !listener.has_filters())
         && table
             .logins()
             .is_none_or(|logins| !logins.has_path(parts.uri.path()));
     let choice = choose_tenant(connection, &table, &mut parts, &host, &body, record)?;
+    // If the choice of the tenant has matched the head, `head_match` saves a second match.
     let (tenant_view, head_match) = match choice {
         TenantChoice::ByConnection => (connection, None),
         TenantChoice::ByHead { ref view, routed } => (view, Some(routed)),
     };
-    let candidate = if is_matched_at_once {
+    // The rule that matches without the body, if it is known before the steps run.
+    let candidate = if can_match_before_steps {
         match head_match.unwrap_or_else(|| route(connection, &table, &parts, &host, None)) {
             Ok(routed) if routed.is_plain(&table) => {
                 enter_rule(&routed, record);

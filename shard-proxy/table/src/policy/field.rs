@@ -144,22 +144,56 @@ impl<B> Field<B> {
     /// Whether a step of the merged policies comes from it.
     pub fn is_source_of(&self, step: &Step<B>) -> bool {
         self.steps().iter().any(|own| match own {
-Step::Addresses(own) => matches!(step, Step::Addresses(other) | Step::DeniedAddresses(other) if Arc::ptr_eq(own, other)),
-Step::Csrf(own) => matches!(step, Step::Csrf(other) if Arc::ptr_eq(own, other)),
-Step::RateLimit(own) => matches!(step, Step::RateLimit(other) if Arc::ptr_eq(own, other)),
-Step::Concurrency(own) => matches!(step, Step::Concurrency(other) if Arc::ptr_eq(own, other)),
-Step::ApiKey(own) => matches!(step, Step::ApiKey(other) if Arc::ptr_eq(own, other)),
-Step::Password(own) => matches!(step, Step::Password(other) if Arc::ptr_eq(own, other)),
-Step::Token(own) => matches!(step, Step::Token(other) if Arc::ptr_eq(own, other)),
-Step::Login(own) => matches!(step, Step::Login(other) if Arc::ptr_eq(own, other)),
-Step::Authorization(own) => matches!(step, Step::Authorization(other) if Arc::ptr_eq(own, other)),
-Step::ExternalAuth(own) => matches!(step, Step::ExternalAuth(other) if Arc::ptr_eq(own, other)),
-Step::Processor(own) => matches!(step, Step::Processor(other) if Arc::ptr_eq(own, other)),
-Step::BodyLimit(own) => matches!(step, Step::BodyLimit(other) if own == other),
-// These come from only one policy, or decide about no request.
-Step::Fail | Step::Cors(_) | Step::ErrorPages(_) | Step::Compression(_) | Step::ResponseHeaders(_) | Step::DefaultHeaders(_) | Step::RemoveHeaders(_) => std::mem::discriminant(own) == std::mem::discriminant(step),
-// No field compiles to these.
-Step::Filter(_) | Step::Actions(_) | Step::Session | Step::KeepHeaders(_) | Step::DeniedAddresses(_) | Step::Alternative(_) => false,
+            Step::Addresses(own) => matches!(
+                step,
+                Step::Addresses(other) | Step::DeniedAddresses(other) if Arc::ptr_eq(own, other)
+            ),
+            Step::Csrf(own) => {
+                matches!(step, Step::Csrf(other) if Arc::ptr_eq(own, other))
+            }
+            Step::RateLimit(own) => {
+                matches!(step, Step::RateLimit(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Concurrency(own) => {
+                matches!(step, Step::Concurrency(other) if Arc::ptr_eq(own, other))
+            }
+            Step::ApiKey(own) => {
+                matches!(step, Step::ApiKey(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Password(own) => {
+                matches!(step, Step::Password(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Token(own) => {
+                matches!(step, Step::Token(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Login(own) => {
+                matches!(step, Step::Login(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Authorization(own) => {
+                matches!(step, Step::Authorization(other) if Arc::ptr_eq(own, other))
+            }
+            Step::ExternalAuth(own) => {
+                matches!(step, Step::ExternalAuth(other) if Arc::ptr_eq(own, other))
+            }
+            Step::Processor(own) => {
+                matches!(step, Step::Processor(other) if Arc::ptr_eq(own, other))
+            }
+            Step::BodyLimit(own) => matches!(step, Step::BodyLimit(other) if own == other),
+            // These come from only one policy, or decide about no request.
+            Step::Fail
+            | Step::Cors(_)
+            | Step::ErrorPages(_)
+            | Step::Compression(_)
+            | Step::ResponseHeaders(_)
+            | Step::DefaultHeaders(_)
+            | Step::RemoveHeaders(_) => std::mem::discriminant(own) == std::mem::discriminant(step),
+            // No field compiles to these.
+            Step::Filter(_)
+            | Step::Actions(_)
+            | Step::Session
+            | Step::KeepHeaders(_)
+            | Step::DeniedAddresses(_)
+            | Step::Alternative(_) => false,
         })
     }
 
@@ -168,7 +202,7 @@ Step::Filter(_) | Step::Actions(_) | Step::Session | Step::KeepHeaders(_) | Step
         matches!(self.steps(), [Step::Cors(_)])
     }
 
-    /// Whether `satisfy` of its policy concerns it.
+    /// Whether `satisfy: Any` applies to this field.
     pub fn is_subject_to_satisfy(&self) -> bool {
         self.can_admit() || self.is_address_list()
     }

@@ -31,7 +31,7 @@ pub struct Policies<B> {
     pub denials: Box<[u64]>,
     /// Whether a step decides by the path.
     pub(crate) depends_on_path: bool,
-    /// The number of [`Policies::before_authentication`].
+    /// The number of steps that run before authentication.
     early_step_count: usize,
 }
 

@@ -14,6 +14,9 @@ use super::{Authorization, RateLimit, Step};
 use crate::filter::CompiledFilter;
 
 /// The result of [`Step::properties`].
+///
+/// Decide a new property for each step in that function. The compiler does not demand it: each step
+/// that does not set the property gets its value from [`Properties::independent`].
 pub(crate) struct Properties<'s> {
     pub(crate) stage: Stage,
     /// Whether it decides by the result of an authentication. The authentication of a less trusted
@@ -24,8 +27,9 @@ pub(crate) struct Properties<'s> {
     /// Whether it decides by the path, so that the backend must get the form of the path that the
     /// step has seen.
     pub(crate) depends_on_path: bool,
-    /// Whether it needs the body or another service when it is a filter of a rule.
-    pub(crate) is_check: bool,
+    /// Whether it needs the body or another service. It is read only for the filters of a rule,
+    /// and is false for the steps that only policies have.
+    pub(crate) needs_body_or_service: bool,
     /// Whether passing it lifts the other such steps of a policy with `satisfy: Any`.
     pub(crate) can_admit: bool,
 }
@@ -114,7 +118,7 @@ impl<B> Step<B> {
             // It ends a round of authentications.
             Self::KeepHeaders(_) => Properties::independent(Stage::LimitsByIdentity),
             Self::BodyLimit(_) => Properties {
-                is_check: true,
+                needs_body_or_service: true,
                 ..Properties::independent(Stage::BodyLimit)
             },
             Self::Processor(processor) => Properties {
@@ -125,11 +129,12 @@ impl<B> Step<B> {
             Self::ExternalAuth(_) => Properties {
                 uses_identity: true,
                 depends_on_path: true,
-                is_check: true,
+                needs_body_or_service: true,
                 can_admit: true,
                 ..Properties::independent(Stage::Authorizers)
             },
-            // Only rules and listeners have these, and their steps are not sorted.
+            // Only rules and listeners have these. Their steps are not sorted, so the stage is a
+            // dummy value.
             Self::Session
             | Self::Filter(
                 CompiledFilter::RequestHeaders(_)
@@ -224,7 +229,7 @@ impl Properties<'_> {
             uses_identity: false,
             claims: None,
             depends_on_path: false,
-            is_check: false,
+            needs_body_or_service: false,
             can_admit: false,
         }
     }

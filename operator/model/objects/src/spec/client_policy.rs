@@ -51,7 +51,8 @@ impl ClientPolicy {
                     paths.dot_segments = None;
                     ("paths.dotSegments", true)
                 }
-                // A field that restricts clients must fail closed instead.
+                // These fields are dropped. Do not list a new field here if dropping it would admit
+                // more clients.
                 ClientField::ClientIp(_)
                 | ClientField::ProxyProtocol(_)
                 | ClientField::Tls(_)
@@ -65,7 +66,10 @@ impl ClientPolicy {
                 | ClientField::IngressNginx(_)
                 | ClientField::Http3(_) => (field.name(), false),
             };
-            mistakes.push(problem!("spec.{name}", "needs format level {needed}, and the installation has {level}; ask the platform team to finish the upgrade"
+            mistakes.push(problem!(
+                "spec.{name}",
+                "needs format level {needed}, and the installation has {level}; \
+                 ask the platform team to finish the upgrade"
             ));
             is_kept
         });

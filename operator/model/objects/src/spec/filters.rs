@@ -38,11 +38,28 @@ pub struct RouteFilter {
 
 impl RouteFilter {
     /// The format level that a rule with this filter needs.
+    #[deny(
+        clippy::wildcard_enum_match_arm,
+        clippy::match_wildcard_for_single_variants
+    )]
     pub fn level(&self) -> Level {
         match self.filter {
             // Shards have always had it, but earlier operators cannot read the field.
             Filter::SessionPersistence(_) => Level::ACTIONS,
-            _ => self.filter.level(),
+            Filter::RequestHeaders(_)
+            | Filter::ResponseHeaders(_)
+            | Filter::Redirect(_)
+            | Filter::Rewrite(_)
+            | Filter::Fail(_)
+            | Filter::Cors(_)
+            | Filter::Mirror(_)
+            | Filter::ExternalAuth(_)
+            | Filter::BodyMatch(_)
+            | Filter::BodyLimit(_)
+            | Filter::DirectResponse(_)
+            | Filter::PathRewrite { .. }
+            | Filter::WhileAsleep { .. }
+            | Filter::Actions(_) => self.filter.level(),
         }
     }
 }

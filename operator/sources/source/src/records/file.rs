@@ -116,9 +116,9 @@ impl RecordsFile {
     fn rewrite(&mut self, entries: &Entries) -> io::Result<()> {
         let lines = entries.iter().map(|(key, entry)| line(key, Some(entry)));
         let options = Options {
-            temporary: Temporary::Reserved(self.path.with_extension("json.new")),
+            temporary: Temporary::RemoveIfPresent(self.path.with_extension("json.new")),
             access: Access::Umask,
-            durability: Durability::OldOrNew,
+            durability: Durability::FileSynced,
         };
         api_atomic_file::replace(&self.path, lines.collect::<String>().as_bytes(), options)?;
         (self.lines, self.is_torn) = (entries.len(), false);

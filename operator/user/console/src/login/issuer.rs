@@ -183,10 +183,10 @@ impl Issuer {
         let exchange = async {
             let stream = connect
                 .await
-                .map_err(|error| failed(format!("client error (Connect): {}", Chain(&*error))))?;
+                .map_err(|error| failed(format!("connect: {}", Chain(&*error))))?;
             let response = http1::send_once(Box::new(TokioIo::new(stream)), request).await;
             let (head, body) = response
-                .map_err(|error| failed(format!("client error (SendRequest): {}", Chain(&error))))?
+                .map_err(|error| failed(format!("send the request: {}", Chain(&error))))?
                 .into_parts();
             let body = http1::read_body(body, BODY_BYTES_MAX).await;
             Ok((

@@ -146,7 +146,7 @@ impl Stages {
     }
 
     /// Runs quick stages that read documents. Only these run again after a change of a document.
-    pub(super) fn reading_documents(
+    pub(super) fn rerun_after_document_change(
         &mut self,
         stages: impl FnOnce(&mut Self) -> Result<(), String>,
     ) -> Result<(), String> {

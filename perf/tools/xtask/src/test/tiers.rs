@@ -29,10 +29,10 @@ pub(super) struct Run<'a> {
 }
 
 /// Runs what a contributor runs. These stages need only the build of the product.
-pub(super) fn first(stages: &mut Stages, nextest: &Nextest) -> Result<(), String> {
-    stages.reading_documents(lints::of_scripts_workflows_and_licences)?;
+pub(super) fn contributor_tier(stages: &mut Stages, nextest: &Nextest) -> Result<(), String> {
+    stages.rerun_after_document_change(lints::of_scripts_workflows_and_licences)?;
     lints::of_page(stages)?;
-    stages.reading_documents(|stages| {
+    stages.rerun_after_document_change(|stages| {
         stages.run("unit and socket tests", || {
             nextest.run(&nextest::unit_of_product())
         })?;
@@ -63,12 +63,12 @@ pub(super) fn ci(run: &mut Run<'_>) -> Result<(), String> {
         stages.add_background(Background::start(SHARD, &xtask(&["build-shard"]))?);
     }
 
-    first(stages, nextest)?;
+    contributor_tier(stages, nextest)?;
     if stages.selects_all() {
         stages
             .checkpoint("the other tests, a browser, a cluster, instructions and the simulation")?;
     }
-    stages.reading_documents(|stages| {
+    stages.rerun_after_document_change(|stages| {
         stages.run("unit and socket tests of the harnesses", || {
             nextest.run(&nextest::unit_of_harnesses())
         })?;

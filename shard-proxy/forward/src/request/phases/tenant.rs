@@ -1,4 +1,7 @@
-//! Admits a request for the tenant of its route, on a Gateway with guests. Afterwards, `record.connection` is the view of that tenant.
+//! Assigns a request to the tenant of a given rule or listener and admits it, on a Gateway with
+//! guests. `tenant_choice.rs` makes the first choice, and a later match can change it.
+//!
+//! Afterwards, `record.connection` is the view of that tenant.
 
 use std::rc::Rc;
 

@@ -1,4 +1,5 @@
-//! Chooses the tenant whose budget admits a request, and in whose queue it runs.
+//! Decides whether the connection or the head of a request selects its tenant, whose budget admits
+//! it and in whose queue it runs. `tenant.rs` applies a choice by the head.
 //!
 //! | Gateway | tenant | known |
 //! |---|---|---|
@@ -65,7 +66,8 @@ pub(super) fn choose_tenant(
     body: &RequestBody,
     record: &mut RequestRecord,
 ) -> Result<TenantChoice, Failed> {
-    // The record decides, because the Gateway can have got its first guest since the admission.
+    // Read the record, not `has_tenant_by_route()`: another thread can add the first guest between
+    // the two calls.
     match record.admission {
         Admission::Decided | Admission::ForRule => Ok(TenantChoice::ByConnection),
         Admission::Open => choose_by_head(gateway_view, table, parts, host, body, record),

@@ -43,7 +43,7 @@ fn run(
         })
     };
     let result = stage(&mut stages, "a")
-        .and_then(|()| stages.reading_documents(|stages| stage(stages, "b")))
+        .and_then(|()| stages.rerun_after_document_change(|stages| stage(stages, "b")))
         .and_then(|()| stage(&mut stages, "c"));
     (ran, stages.finish(result).is_ok())
 }
