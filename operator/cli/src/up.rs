@@ -13,6 +13,7 @@
 //! - The terminal shows changes and problems. The programs' logs are in files, see [`logs`].
 
 mod browser;
+mod child;
 mod claim;
 mod echo;
 mod examples;

@@ -7,14 +7,15 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::Context;
 use api_monitoring::{DASHBOARDS, rules};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
-use tokio::process::Command;
 
+use super::child::Child;
 use super::logs::Logs;
 use super::supervise::Supervised;
 use super::{READY_TIMEOUT, print_line};
@@ -144,7 +145,12 @@ impl Observers {
         let script = String::from_iter(curls.map(|curl| format!("{curl} --max-time 2\n")));
         tokio::spawn(async move {
             loop {
-                let _ = Command::new("sh").args(["-c", &script]).output().await;
+                let mut requests = Command::new("sh");
+                requests.args(["-c", &script]).stdin(Stdio::null());
+                requests.stdout(Stdio::null()).stderr(Stdio::null());
+                if let Ok(mut requests) = Child::spawn(&mut requests) {
+                    let _ = requests.wait().await;
+                }
                 tokio::time::sleep(TRAFFIC_EVERY).await;
                 let current = self.targets(operator, shards);
                 if current != targets && self.write("targets.json", &current).is_ok() {

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -9,7 +10,6 @@ use api::Kind;
 use api::condition::{Reason, types};
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::process::Command;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 

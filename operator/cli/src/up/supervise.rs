@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::process::Stdio;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
+use super::child::Child;
 use super::logs::{self, Logs, OperatorLine};
 use super::print_line;
 
@@ -51,7 +52,6 @@ pub(super) struct Supervised {
 impl Supervised {
     /// A program with its arguments and variables. It must end with its parent.
     pub(super) fn new(name: &str, command: Command, logs: &Logs) -> Self {
-        let command = command.as_std();
         let arguments = command.get_args().map(ToOwned::to_owned).collect();
         Self {
             name: name.to_owned(),
@@ -143,17 +143,16 @@ impl Supervised {
             .env("RUST_LIB_BACKTRACE", "0")
             .process_group(0)
             .stdin(Stdio::null())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true);
+            .stderr(Stdio::piped());
         if self.output.is_some() {
             command.stdout(Stdio::piped());
         }
-        command.spawn()
+        Child::spawn(&mut command)
     }
 
     /// Waits for the end of the program and of its log. Returns the exit status as text.
     async fn wait(&self, mut child: Child) -> String {
-        with_state(&self.name, |state| state.pid = child.id());
+        with_state(&self.name, |state| state.pid = Some(child.id()));
         if let (Some(stdout), Some(output)) = (child.stdout.take(), self.output.clone()) {
             tokio::spawn(async move { logs::forward_revisions(stdout, &output).await });
         }
