@@ -1,4 +1,6 @@
 //! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
+//!
+//! Under the name `operator`, this program is the operator. The two share most of their code.
 
 mod apply;
 mod backup;
@@ -60,7 +62,8 @@ mod usage;
 mod wait;
 mod write;
 
-use std::process::ExitCode;
+use std::path::Path;
+use std::process::{ExitCode, Termination};
 
 use clap::{CommandFactory, FromArgMatches, Parser};
 
@@ -85,8 +88,18 @@ struct Flags {
     command: Command,
 }
 
+fn main() -> ExitCode {
+    let started_as = std::env::args_os().next().unwrap_or_default();
+    if Path::new(&started_as).ends_with("operator") {
+        // The kernel names a process after its file, and `pgrep operator` must find this one.
+        let _ = rustix::thread::set_name(c"operator");
+        return operator::main().report();
+    }
+    command_line()
+}
+
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> ExitCode {
+async fn command_line() -> ExitCode {
     // rustls cannot choose a provider itself, because the dependency graph has two.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let arguments = Vec::from_iter(std::env::args_os());

@@ -13,4 +13,5 @@ mod migrate;
 mod plan;
 mod policies;
 mod restrictions;
+mod two_names;
 mod workplace;

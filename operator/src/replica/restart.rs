@@ -40,9 +40,10 @@ pub(super) async fn without_log(data: &Path, is_wanted: bool) -> ! {
     if let Err(error) = set_aside(data) {
         tracing::error!(%error, folder = %data.display(), "move the content of this replica's data folder aside, then restart it");
     } else if let Some(program) = std::env::current_exe().ok().filter(|_| is_wanted) {
-        let error = Command::new(program)
-            .args(std::env::args_os().skip(1))
-            .exec();
+        let mut arguments = std::env::args_os();
+        // The file can be `shardway`, which is the operator only under the name that started it.
+        let name = arguments.next().unwrap_or_default();
+        let error = Command::new(program).arg0(name).args(arguments).exec();
         tracing::error!(%error, "this replica cannot restart itself");
     }
     std::process::exit(REPLACED)

@@ -9,7 +9,7 @@ if [ ! -d "$checkout" ]; then
     git archive "$commit" | tar -x -C "$checkout.new"
     mv "$checkout.new" "$checkout"
 fi
-(cd "$checkout" && cargo build --locked --target-dir target --workspace --bin operator --bin shard-proxy --bin shardway)
+(cd "$checkout" && cargo build --locked --target-dir target -p operator -p shard-proxy -p operator-cli)
 cargo build --locked --workspace --bins
 # One after the other, because the names are recorded from the new data.
 for test in the_data the_names; do

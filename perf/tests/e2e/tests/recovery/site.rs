@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::SocketAddr;
+use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use perf_e2e::{Programs, wait_at_most};
+use perf_e2e::{Programs, bin, wait_at_most};
 use perf_load::marked;
 use perf_testing::LoopbackRange;
 use serde_json::{Value, json};
@@ -56,6 +57,8 @@ impl Site {
             traffic: Arc::default(),
         };
         fs::create_dir(site.path("manifests")).unwrap();
+        // As in a tarball. A replica that restarts itself must keep this name.
+        symlink(bin().join("shardway"), site.path("operator")).unwrap();
         let spec = json!({"controllerName": "shardway.dev/gateway-controller"});
         site.write("class", &json!({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "shardway"}, "spec": spec}));
         let traffic = Arc::downgrade(&site.traffic);
@@ -133,7 +136,7 @@ impl Site {
         }
         arguments.extend(self.flags.iter().cloned());
         self.operators[replica] = Some(self.programs.spawn(
-            "operator",
+            self.path("operator").to_str().unwrap(),
             &arguments,
             &format!("operator-{replica}.log"),
         ));
@@ -271,7 +274,7 @@ impl Site {
 
     /// Runs `shardway` in the site's folder, for one replica. The error is its output.
     pub(crate) fn shardway_at(&self, replica: usize, arguments: &[&str]) -> Result<String, String> {
-        let mut command = Command::new(perf_e2e::bin().join("shardway"));
+        let mut command = Command::new(bin().join("shardway"));
         let output = command
             .args(arguments)
             .arg("--data")

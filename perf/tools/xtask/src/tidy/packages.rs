@@ -43,7 +43,8 @@ const ALLOWED: &[(&str, &str)] = &[
     // It holds no objects, so it needs neither the index nor the translation.
     ("operator-console",        "api* operator-client operator-explain operator-kubeconfig operator-objects operator-source operator-write"),
     ("operator-sim",            "api* operator-* shard-proxy-subscribe shard-proxy-table"),
-    ("operator-cli",            "api* operator-client operator-console operator-effects operator-envoy operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate operator-write shard-proxy-table"),
+    // It contains the operator, and `cargo install` builds the shard with it.
+    ("operator-cli",            "api* operator shard-proxy operator-client operator-console operator-effects operator-envoy operator-explain operator-echo operator-kubeconfig operator-objects operator-source operator-index operator-ingress operator-status operator-translate operator-write shard-proxy-table"),
     ("operator",                "api* operator-*"),
     ("shard-proxy-table",       "api*"),
     ("shard-proxy-http2",       "api* shard-proxy-table"),

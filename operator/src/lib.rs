@@ -24,11 +24,15 @@ use crate::app::App;
 use crate::config::Config;
 
 /// Returns freed memory to the system. glibc keeps it: after startup, two fifths of the operator's memory were holes between
-/// long-lived allocations.
+/// long-lived allocations. The command line gets this allocator too, because it is in the same program.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-fn main() -> anyhow::Result<()> {
+/// Runs the operator with the arguments of this process, until a signal.
+///
+/// # Errors
+/// If the operator cannot start, or one of its tasks fails.
+pub fn main() -> anyhow::Result<()> {
     // The hooks of the chart need none of the settings of a replica.
     if std::env::args_os()
         .nth(1)

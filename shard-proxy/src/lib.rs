@@ -35,7 +35,11 @@ const LAST_REPORT_TIME: Duration = Duration::from_millis(150);
 /// Time between two releases of free memory by the control thread.
 const RELEASE_INTERVAL: Duration = Duration::from_secs(5);
 
-fn main() -> anyhow::Result<()> {
+/// Runs a shard with the arguments of this process, until a signal.
+///
+/// # Errors
+/// If the shard cannot start, or one of its tasks fails.
+pub fn main() -> anyhow::Result<()> {
     allocator::turn_huge_pages_off();
     let config: Config = api_settings::parse()?;
     if config.exit_with_parent {

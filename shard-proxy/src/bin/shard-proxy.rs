@@ -1,0 +1,5 @@
+//! The shard, built without the other programs.
+
+fn main() -> anyhow::Result<()> {
+    shard_proxy::main()
+}
