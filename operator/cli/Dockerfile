@@ -17,10 +17,11 @@ COPY . .
 COPY --from=page /web/dist/page /page
 ENV SHARDWAY_BUILT_PAGE=/page
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
-    cargo build --locked --profile dist-control --package operator-cli --package operator \
+    cargo build --locked --profile dist-control --package operator-cli \
  && cargo build --locked --profile dist --package shard-proxy \
  && mkdir /programs \
- && cp target/dist-control/shardway target/dist-control/operator target/dist/shard-proxy /programs/
+ && cp target/dist-control/shardway target/dist/shard-proxy /programs/ \
+ && ln -s shardway /programs/operator
 
 # glibc, a CA bundle and a user that is not root; no shell.
 FROM gcr.io/distroless/cc-debian12:nonroot@sha256:9dac0a79194e45a7da0158a9c6da57b217585af0786db3845d1f0ec1a0dd182f

@@ -32,7 +32,7 @@ pub(crate) const IMAGES: [Image; 3] = [
     },
     Image {
         name: "shardway",
-        programs: &["operator", "shard-proxy", "shardway"],
+        programs: &["shard-proxy", "shardway"],
         description: "The command line of Shardway, with the programs that `shardway up` starts",
     },
 ];
@@ -62,6 +62,10 @@ pub(crate) fn write(
         }
         let mut tar = Tar::default();
         tar.file(&path(program.name), 0o755, &program.bytes)?;
+        if program.name == "shardway" {
+            // Under this name, it is the operator.
+            tar.symlink(&path("operator"), program.name)?;
+        }
         layers.insert(program.name, compress(tar)?);
     }
     let mut digests = Vec::new();

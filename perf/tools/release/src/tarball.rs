@@ -12,6 +12,8 @@ use crate::programs::Program;
 use crate::release::{Release, top_folder};
 use crate::{files, notices};
 
+/// The folder of the programs that `shardway up` starts.
+pub(crate) const LIBEXEC: &str = "libexec/shardway";
 const FILES: [&str; 3] = ["README.md", "LICENSE", "CHANGELOG.md"];
 const FOLDERS: [&str; 3] = ["docs", "runbooks", "api/examples"];
 /// This folder comes from the packaged chart, which names the images of the release.
@@ -26,14 +28,12 @@ pub(crate) fn write(
     let top = top_folder(arch);
     let mut tar = Tar::modified_at(release.time_secs);
     for Program { name, bytes, .. } in programs {
-        // Only `shardway` belongs in the PATH of a user.
-        let is_command = *name == "shardway";
-        let folder = if is_command {
-            "bin"
-        } else {
-            "libexec/shardway"
-        };
-        tar.file(&format!("{top}/{folder}/{name}"), 0o755, bytes)?;
+        // Only `shardway` belongs in the PATH of a user. Under the name `operator`, it is the operator.
+        match *name {
+            "shardway" => tar.file(&format!("{top}/bin/{name}"), 0o755, bytes)?,
+            "operator" => tar.symlink(&format!("{top}/{LIBEXEC}/{name}"), "../../bin/shardway")?,
+            _ => tar.file(&format!("{top}/{LIBEXEC}/{name}"), 0o755, bytes)?,
+        }
     }
     tar.file(
         &format!("{top}/{}", notices::FILE),

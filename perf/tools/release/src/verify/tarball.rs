@@ -34,7 +34,7 @@ pub(super) fn test(
     files::unpack(&release.tarball(arch), scratch.path())?;
     let top = scratch.path().join(top_folder(arch));
     if let Some(emulator) = emulator {
-        emulate(&top.join("libexec/shardway"), emulator)?;
+        emulate(&top.join(crate::tarball::LIBEXEC), emulator)?;
         words.extend(emulator.words());
     }
     words.push(top.join("bin/shardway").display().to_string());
@@ -121,9 +121,10 @@ fn emulate(folder: &Path, emulator: &Emulator) -> anyhow::Result<()> {
     for name in files::below(folder)? {
         let (file, real) = (folder.join(&name), folder.join(format!("{name}.real")));
         fs::rename(&file, real)?;
+        // `-0` keeps the name, which makes `shardway` the operator.
         files::write(
             &file,
-            format!("#!/bin/sh\nexec {qemu} \"$0.real\" \"$@\"\n"),
+            format!("#!/bin/sh\nexec {qemu} -0 \"$0\" \"$0.real\" \"$@\"\n"),
         )?;
         fs::set_permissions(&file, Permissions::from_mode(0o755))?;
     }
