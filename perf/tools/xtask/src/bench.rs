@@ -89,8 +89,8 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         command.args(envoy_flag());
     }
     if name == "grpc" || name == "proxy" || name == "tls" {
-        // Again, because the operator enables features that make requests more expensive.
-        build_optimised(&["shard-proxy"])?;
+        // Again, with the features that `cargo install` gives it.
+        run(crate::one_build("release"))?;
         command.arg("--release-shard").arg(release_shard);
     }
     if (name == "http3" || name == "pool") && !has_peers {

@@ -136,8 +136,11 @@ enum Task {
     },
 }
 
-/// Packages whose programs `up` needs.
+/// The packages of the three programs, as the images have them.
 const PROGRAMS: &[&str] = &["operator", "shard-proxy", "operator-cli"];
+/// The package that builds all programs at once, with the feature [`ALL_PROGRAMS`].
+const ONE_PACKAGE: &str = "operator-cli";
+const ALL_PROGRAMS: &str = "all-programs";
 
 fn main() -> ExitCode {
     let flags = Flags::parse();
@@ -175,17 +178,25 @@ fn main() -> ExitCode {
     }
 }
 
+/// The command that builds all programs as `cargo install` does.
+fn one_build(profile: &str) -> Command {
+    let mut build = workspace::build_command(&[ONE_PACKAGE], profile);
+    build.args(["--features", ALL_PROGRAMS]);
+    build
+}
+
 fn up(arguments: Vec<OsString>) -> Result<(), String> {
     let began = std::time::Instant::now();
     setup::build_tools()?;
     let set_up = began.elapsed();
-    let bin = workspace::build_packages(PROGRAMS, "up")?;
+    eprintln!("xtask: building Shardway; the first build takes minutes");
+    run(one_build("up"))?;
     eprintln!(
         "xtask: set-up took {:.0} s, the build {:.0} s",
         set_up.as_secs_f64(),
         (began.elapsed() - set_up).as_secs_f64()
     );
-    let mut command = Command::new(bin.join("shardway"));
+    let mut command = Command::new(workspace::target().join("up/shardway"));
     command.arg("up");
     if arguments.iter().any(|argument| argument == "--observe") {
         command.env(observe::TOOLS, observe::install()?);

@@ -136,7 +136,7 @@ impl Nextest {
     }
 
     /// The names of the tests that a filter selects, without the ignored ones.
-    fn names(&self, filter: &str) -> Result<Vec<String>, String> {
+    pub(super) fn names(&self, filter: &str) -> Result<Vec<String>, String> {
         let mut list = self.subcommand("list", filter);
         list.arg("--message-format=oneline").arg("--color=never");
         let output = list.stderr(Stdio::inherit()).output();
