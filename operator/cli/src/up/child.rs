@@ -6,9 +6,13 @@
 use std::io;
 use std::os::fd::OwnedFd;
 use std::process::{Command, ExitStatus};
+use std::time::Duration;
 
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{Signal, SignalKind, signal};
+
+/// No SIGCHLD arrives if the parent of this process has blocked it.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A running program. It is killed when this value is dropped.
 #[derive(Debug)]
@@ -47,7 +51,7 @@ impl Child {
             if let Some(status) = self.process.try_wait()? {
                 return Ok(status);
             }
-            self.exits.recv().await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, self.exits.recv()).await;
         }
     }
 }
@@ -65,6 +69,7 @@ fn receiver(pipe: impl Into<OwnedFd>) -> io::Result<Receiver> {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 mod tests {
     use std::path::Path;
     use std::process::Stdio;
@@ -87,6 +92,18 @@ mod tests {
         let mut stdout = slow.stdout.take().unwrap();
         stdout.read_to_string(&mut output).await.unwrap();
         assert_eq!(output, "slow\n");
+    }
+
+    #[test]
+    fn an_exit_is_noticed_if_the_signal_is_blocked_or_ignored() {
+        for flag in ["--block-signal=CHLD", "--ignore-signal=CHLD"] {
+            let mut test = Command::new("timeout");
+            test.args(["60", "env", flag]);
+            test.arg(std::env::current_exe().unwrap());
+            let output = test.arg("each_child_gives").output().unwrap();
+            let text = String::from_utf8(output.stdout).unwrap();
+            assert!(text.contains("ok. 1 passed"), "{flag}: {text}");
+        }
     }
 
     #[tokio::test]
