@@ -17,6 +17,9 @@ mod security;
 mod source;
 mod view_metrics;
 
+use std::ffi::CString;
+use std::path::PathBuf;
+
 use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -33,6 +36,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// # Errors
 /// If the operator cannot start, or one of its tasks fails.
 pub fn main() -> anyhow::Result<()> {
+    // The kernel names a process after its file, which can be `shardway`, or `exe` after a restart.
+    if let Ok(name) = CString::new(program_name()) {
+        let _ = rustix::thread::set_name(&name);
+    }
     // The hooks of the chart need none of the settings of a replica.
     if std::env::args_os()
         .nth(1)
@@ -46,6 +53,12 @@ pub fn main() -> anyhow::Result<()> {
     }
     let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
     runtime.block_on(run(config))
+}
+
+/// The name under which this process was started, without its folder.
+pub fn program_name() -> String {
+    let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    path.file_name().unwrap_or_default().display().to_string()
 }
 
 async fn run(config: Config) -> anyhow::Result<()> {

@@ -1,6 +1,6 @@
 //! `shardway`: runs Shardway on this machine, inspects a running operator, and checks manifests without one.
 //!
-//! Under the name `operator`, this program is the operator. The two share most of their code.
+//! Under a name that contains `operator`, this program is the operator. The two share most of their code.
 
 mod apply;
 mod backup;
@@ -62,7 +62,6 @@ mod usage;
 mod wait;
 mod write;
 
-use std::path::Path;
 use std::process::{ExitCode, Termination};
 
 use clap::{CommandFactory, FromArgMatches, Parser};
@@ -89,10 +88,8 @@ struct Flags {
 }
 
 fn main() -> ExitCode {
-    let started_as = std::env::args_os().next().unwrap_or_default();
-    if Path::new(&started_as).ends_with("operator") {
-        // The kernel names a process after its file, and `pgrep operator` must find this one.
-        let _ = rustix::thread::set_name(c"operator");
+    // Users give their copies names such as `shardway-operator`.
+    if operator::program_name().contains("operator") {
         return operator::main().report();
     }
     command_line()

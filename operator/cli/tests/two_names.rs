@@ -69,12 +69,17 @@ fn the_launcher_starts_the_operator_or_says_what_it_lacks() {
 }
 
 #[test]
-fn each_other_name_starts_the_command_line() {
-    let folder = tempfile::tempdir().unwrap();
-    for name in ["kubectl-shardway", "operator-tool"] {
+fn the_name_of_the_file_selects_the_program_and_its_folder_does_not() {
+    let folder = tempfile::Builder::new().prefix("operator").tempdir();
+    let folder = folder.unwrap();
+    for (name, program) in [
+        ("kubectl-shardway", "shardway "),
+        ("shardway-operator", "operator "),
+        ("operator-0.2.1", "operator "),
+    ] {
         let link = folder.path().join(name);
         symlink(SHARDWAY, &link).unwrap();
-        let output = Command::new(link).args(["version", "--client"]).output();
-        assert!(output.unwrap().stdout.starts_with(b"client "), "{name}");
+        let output = Command::new(link).arg("--version").output().unwrap();
+        assert!(output.stdout.starts_with(program.as_bytes()), "{name}");
     }
 }

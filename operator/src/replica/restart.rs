@@ -11,6 +11,8 @@ use api_atomic_file::{Access, Durability, Options, Temporary};
 
 /// The exit code of a replica that must not use its Raft id again.
 const REPLACED: i32 = 3;
+/// This path also works after an installation has replaced the file.
+const RUNNING_PROGRAM: &str = "/proc/self/exe";
 /// Time for the last log lines to be written.
 const LOG_DELAY: Duration = Duration::from_millis(200);
 
@@ -39,11 +41,14 @@ pub(super) async fn without_log(data: &Path, is_wanted: bool) -> ! {
     tokio::time::sleep(LOG_DELAY).await;
     if let Err(error) = set_aside(data) {
         tracing::error!(%error, folder = %data.display(), "move the content of this replica's data folder aside, then restart it");
-    } else if let Some(program) = std::env::current_exe().ok().filter(|_| is_wanted) {
+    } else if is_wanted {
         let mut arguments = std::env::args_os();
         // The file can be `shardway`, which is the operator only under the name that started it.
         let name = arguments.next().unwrap_or_default();
-        let error = Command::new(program).arg0(name).args(arguments).exec();
+        let error = Command::new(RUNNING_PROGRAM)
+            .arg0(name)
+            .args(arguments)
+            .exec();
         tracing::error!(%error, "this replica cannot restart itself");
     }
     std::process::exit(REPLACED)

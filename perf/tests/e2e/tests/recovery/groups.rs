@@ -49,7 +49,12 @@ fn the_survivor_of_two_lost_folders_recovers_with_its_state() {
 
 #[test]
 fn recover_works_only_without_a_majority() {
-    let mut site = healthy_group();
+    let site = Site::new(Some(3));
+    site.install_operator();
+    let mut site = site.start();
+    site.wait_until_healthy();
+    // The survivor restarts itself, although the file that it runs is gone.
+    site.install_operator();
     for command in [&["recover", "--dry-run"][..], &["recover"]] {
         let refusal = site.shardway_at(0, command).unwrap_err();
         assert!(refusal.contains("its majority lives"), "{refusal}");

@@ -142,6 +142,14 @@ impl Site {
         ));
     }
 
+    /// Replaces the operator's program with a new file, as an installation does.
+    pub(crate) fn install_operator(&self) {
+        // A file that this process had open for writing could be busy when a child starts it.
+        let mut copy = Command::new("cp");
+        copy.arg("--remove-destination").arg(bin().join("shardway"));
+        assert!(copy.arg(self.path("operator")).status().unwrap().success());
+    }
+
     pub(crate) fn kill(&mut self, replica: usize) {
         if let Some(mut child) = self.operators[replica].take() {
             child.kill().and_then(|()| child.wait()).unwrap();
