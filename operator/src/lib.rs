@@ -26,11 +26,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::app::App;
 use crate::config::Config;
 
-/// Returns freed memory to the system. glibc keeps it: after startup, two fifths of the operator's memory were holes between
-/// long-lived allocations. The command line gets this allocator too, because it is in the same program.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// Runs the operator with the arguments of this process, until a signal.
 ///
 /// # Errors
@@ -56,7 +51,7 @@ pub fn main() -> anyhow::Result<()> {
 }
 
 /// The name under which this process was started, without its folder.
-pub fn program_name() -> String {
+fn program_name() -> String {
     let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
     path.file_name().unwrap_or_default().display().to_string()
 }

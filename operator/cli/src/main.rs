@@ -30,6 +30,7 @@ mod loopback;
 mod manifest;
 mod migrate;
 mod moves;
+mod name;
 mod namespace;
 mod notes;
 mod objects;
@@ -88,8 +89,7 @@ struct Flags {
 }
 
 fn main() -> ExitCode {
-    // Users give their copies names such as `shardway-operator`.
-    if operator::program_name().contains("operator") {
+    if name::is_operator() {
         return operator::main().report();
     }
     command_line()
