@@ -16,22 +16,30 @@ pub(super) const UNIT: &str =
 /// The tests that start their own cluster.
 pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^chart::/)";
 
+/// The generated histories and the simulation of Raft. Like the simulation of the control plane,
+/// they compute for minutes.
+const SEARCHES: [&str; 2] = [
+    "(binary_id(operator-planner::histories) & test(/^no_history/))",
+    "(package(operator-consensus) & test(/^simulation::/))",
+];
+
 /// The unit of `threads-required` in the settings.
 const SLOTS_PER_PROCESSOR: usize = 6;
 
-/// The part of [`UNIT`] that the build of the product has.
-pub(super) fn unit_of_product() -> String {
-    format!("({UNIT}) & not ({})", harnesses())
+/// The part of [`UNIT`] that is in the first tier.
+pub(super) fn unit_of_first_tier() -> String {
+    format!("({UNIT}) & not ({})", only_in_ci())
 }
 
 /// The rest of [`UNIT`].
-pub(super) fn unit_of_harnesses() -> String {
-    format!("({UNIT}) & ({})", harnesses())
+pub(super) fn unit_of_ci() -> String {
+    format!("({UNIT}) & ({})", only_in_ci())
 }
 
-fn harnesses() -> String {
-    let terms = HARNESSES.iter().map(|name| format!("package({name})"));
-    terms.collect::<Vec<_>>().join(" | ")
+fn only_in_ci() -> String {
+    let harnesses = HARNESSES.iter().map(|name| format!("package({name})"));
+    let terms: Vec<_> = harnesses.chain(SEARCHES.map(str::to_owned)).collect();
+    terms.join(" | ")
 }
 
 /// Returns the program of the test runner; installs it in the cache the first time.

@@ -34,7 +34,7 @@ pub(super) fn contributor_tier(stages: &mut Stages, nextest: &Nextest) -> Result
     lints::of_page(stages)?;
     stages.rerun_after_document_change(|stages| {
         stages.run("unit and socket tests", || {
-            nextest.run(&nextest::unit_of_product())
+            nextest.run(&nextest::unit_of_first_tier())
         })?;
         stages.run("real processes: the main paths", || {
             nextest.run_processes(processes::MAIN_PATHS)
@@ -69,8 +69,8 @@ pub(super) fn ci(run: &mut Run<'_>) -> Result<(), String> {
             .checkpoint("the other tests, a browser, a cluster, instructions and the simulation")?;
     }
     stages.rerun_after_document_change(|stages| {
-        stages.run("unit and socket tests of the harnesses", || {
-            nextest.run(&nextest::unit_of_harnesses())
+        stages.run("unit and socket tests of the harnesses; searches", || {
+            nextest.run(&nextest::unit_of_ci())
         })?;
         stages.run("real processes: the guides", || {
             nextest.run_processes(processes::GUIDES)
