@@ -1,4 +1,4 @@
-# Image of the operator: docker build -f operator/Dockerfile -t shardway/operator:0.2.1 .
+# Image of the operator: docker build -f operator/Dockerfile -t shardway/operator:0.3.0 .
 # `cargo xtask release` needs no Docker. It writes an equivalent image, with the licences of the dependencies.
 FROM rust:1.95.0-bookworm@sha256:6258907abe69656e41cd992e0b705cdcfabcbbe3db374f92ed2d47121282d4a1 AS build
 RUN apt-get update \

@@ -1,4 +1,4 @@
-# Image of the command line and the console, with the programs that `shardway up` starts: docker build -f operator/cli/Dockerfile -t shardway/shardway:0.2.1 .
+# Image of the command line and the console, with the programs that `shardway up` starts: docker build -f operator/cli/Dockerfile -t shardway/shardway:0.3.0 .
 # `cargo xtask release` needs no Docker. It writes an equivalent image, with the licences of the dependencies.
 FROM --platform=$BUILDPLATFORM node:22.23.1-bookworm-slim@sha256:6c74791e557ce11fc957704f6d4fe134a7bc8d6f5ca4403205b2966bd488f6b3 AS page
 WORKDIR /web
