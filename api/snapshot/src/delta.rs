@@ -250,7 +250,7 @@ impl Delta {
             origin: _,
             specs,
         } = self;
-        let entries = gateways.iter().map(|of| Level::of_ops(&of.ops));
+        let entries = gateways.iter().map(|gateway| Level::of_ops(&gateway.ops));
         let specs = (!specs.is_empty()).then_some(Level::SPECS);
         entries.chain(specs).max().unwrap_or_default()
     }

@@ -19,7 +19,8 @@ pub(crate) fn rule_steps(
     let (mut steps, extensions) = (Vec::new(), compiled.extensions());
     let filter = |text| Step::new("filter", text);
     // The field of a policy that overrides replaces the filter.
-    let is_replaced = policies.is_some_and(|of| of.fields.iter().any(|field| field.is_cors()));
+    let is_replaced =
+        policies.is_some_and(|policies| policies.fields.iter().any(|field| field.is_cors()));
     let cors = compiled.cors().filter(|_| !is_replaced);
     steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
     let early = compiled.early_actions();

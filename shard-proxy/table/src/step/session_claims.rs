@@ -92,7 +92,7 @@ impl UsedClaims {
 /// Identifies the claims without which a step would admit too much. `None` if it has none.
 pub(crate) fn denial_id<B>(step: &Step<B>) -> Option<u64> {
     match step.properties().claims? {
-        ClaimUse::Limit(limit) => Some(short_id(&Vec::from_iter(limit.claims()))),
+        ClaimUse::Limit(limit) => Some(short_id(&limit.claims().collect::<Vec<_>>())),
         ClaimUse::Rules(authorization) => {
             let denied = authorization.claims().filter(|(allows, _)| !allows);
             let denied = Vec::from_iter(
