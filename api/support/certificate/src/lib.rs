@@ -95,6 +95,20 @@ pub fn renewal(issued: SystemTime, not_after: SystemTime) -> SystemTime {
     issued + lifetime.mul_f64(0.5 + 0.0001 * random as f64)
 }
 
+/// Longest time between two calls of [`time_to_renewal`], because the clock can step.
+pub const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Returns the time from `now` until a certificate must be renewed.
+///
+/// It is zero if the clock has stepped back by more than a minute before `issued`: peers with the
+/// right time may refuse the certificate as not valid yet (RFC 5280 section 6.1.3).
+pub fn time_to_renewal(issued: SystemTime, renew_at: SystemTime, now: SystemTime) -> Duration {
+    if now + Duration::from_secs(60) < issued {
+        return Duration::ZERO;
+    }
+    renew_at.duration_since(now).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
@@ -112,5 +126,14 @@ mod tests {
         }
         let expired = renewal(issued, issued - lifetime);
         assert_eq!(expired, issued, "renew immediately");
+    }
+
+    #[test]
+    fn a_certificate_from_the_future_is_renewed_at_once() {
+        let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
+        for (now, left) in [(1000, 4000), (990, 4010), (900, 0), (5001, 0)] {
+            let time = time_to_renewal(at(1000), at(5000), at(now));
+            assert_eq!(time.as_secs(), left, "at {now}");
+        }
     }
 }

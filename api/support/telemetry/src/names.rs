@@ -222,8 +222,12 @@ metrics! {
         "Events of other replicas' shards that this leader received.";
     API_SERVER_FAILING = "shardway_api_server_failing_seconds", "shardway.api_server.failing", "s",
         "How long the API server has not answered this replica; 0 if it answers.";
+    API_SERVER_LATENCY = "shardway_api_server_latency_seconds", "shardway.api_server.latency", "s",
+        "How long the last health check of the API server took, or how long the current one has waited if that is longer.";
+    API_SERVER_WATCHES = "shardway_api_server_watches", "shardway.api_server.watches", "{watch}",
+        "Watches of this replica. Each one needs a connection to the API server.";
     STATUS_WRITES = "shardway_status_writes", "shardway.status.writes", "{status}",
-        "Status updates for the API server, by result: written, unchanged, outdated, conflict, refused.";
+        "Status updates for the API server, by result: written, unchanged, outdated, conflict, refused, failed.";
     STATUS_READS = "shardway_status_reads", "shardway.status.reads", "{object}",
         "Objects that were read before a status update: after a conflict, or because they had not changed for long.";
     STATUS_BACKLOG = "shardway_status_backlog", "shardway.status.backlog", "{status}",
