@@ -48,6 +48,7 @@ reasons! {
     Conflicted,
     Created,
     Creating,
+    EndpointsStale,
     EnoughShards,
     ErrorBudgetExhausted,
     Expired,
@@ -129,12 +130,14 @@ reasons! {
     UnsupportedValue,
     UnsupportedVersion,
     Waiting,
+    WaitingForEndpoints,
     WaitingForShard,
     WakeFailed,
     WithinBudget,
     WithinErrorBudget,
     WithinQuota,
     Woken,
+    WriteFailed,
 }
 
 impl Reason {

@@ -238,6 +238,8 @@ metrics! {
         "Services and EndpointSlices of Gateways, by result: written, deleted, refused, failed.";
     INFRASTRUCTURE_WAITING = "shardway_infrastructure_waiting", "shardway.infrastructure.waiting", "{gateway}",
         "Gateways whose Service or EndpointSlices wait to be written.";
+    INFRASTRUCTURE_STALE = "shardway_infrastructure_stale", "shardway.infrastructure.stale", "{gateway}",
+        "Gateways whose EndpointSlices are stale, because their writes fail or are overdue.";
     TARGET_PORTS_UNLISTED = "shardway_target_ports_unlisted", "shardway.target_ports.unlisted", "{port}",
         "Target ports of Gateways that the NetworkPolicy with single ports lacks, because it is full or not written yet.";
     TRANSLATE_DURATION = "shardway_translate_duration_seconds", "shardway.translate.duration", "s",

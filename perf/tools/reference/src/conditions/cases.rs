@@ -156,6 +156,13 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
             yes(types::PROGRESSING, "ShardPool",
                 "The StatefulSet of the shards does not exist yet, or has no status."),
         ],
+        Reason::EndpointsStale => vec![
+            no(types::PROGRAMMED, "Gateway",
+                "A write of the Gateway's EndpointSlices fails, or has not ended after 8 s. \
+                 Connections can go to shards that no longer exist.")
+                .fix("Remove the cause in the message. See \
+                      [a write is refused](../../runbooks/refused-write.md)."),
+        ],
         Reason::EnoughShards => vec![
             no(types::SCALING_LIMITED, "ShardPool",
                 "No setting limits the size."),
@@ -797,6 +804,12 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 "The earlier versions are being rolled out.")
                 .fix("Wait."),
         ],
+        Reason::WaitingForEndpoints => vec![
+            yes(types::PROGRESSING, "ShardPool",
+                "The stale EndpointSlices of a Gateway list shards that no new pod could replace \
+                 there. Updates, scale-ins and drains wait.")
+                .fix("Read `Programmed` of the Gateway that the message names."),
+        ],
         Reason::WaitingForShard => vec![
             yes(types::PROGRESSING, "ShardPool",
                 "An update does not replace working shards while another shard is down.")
@@ -825,6 +838,28 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         Reason::Woken => vec![
             normal("Deployment, StatefulSet",
                 "The operator has scaled the workload from 0 to 1, because a request waits."),
+        ],
+        Reason::WriteFailed => vec![
+            no(types::PROGRAMMED, "Gateway",
+                "The writes of the Gateway's Service keep failing, for example because a webhook \
+                 is down. The existing Service still gets current endpoints.")
+                .fix("Remove the cause in the message. See \
+                      [a write is refused](../../runbooks/refused-write.md)."),
+            no(types::READY, "ShardPool",
+                "The StatefulSet of the shards or its Service cannot be written. Existing shards \
+                 continue.")
+                .fix("Remove the cause in the message."),
+            no(types::PROGRESSING, "ShardPool",
+                "The StatefulSet of the shards or its Service cannot be written.")
+                .fix("Remove the cause in the message."),
+            yes(types::DEGRADED, "ShardPool",
+                "Writes fail that no Gateway reports: of the pool's objects and pods, of the \
+                 objects of a deleted Gateway, of the Service of an XBackend, or of the finalizer \
+                 of a GatewayClass.")
+                .fix("Remove the causes in the message."),
+            warning("ShardPool, XBackend",
+                "A write has failed. The note has the object and the message of the API server.")
+                .fix("Remove the cause in the note."),
         ],
     }
 }
