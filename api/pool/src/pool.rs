@@ -95,6 +95,11 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("enum" = ["Forbidden", "Allowed"]))]
     pub http3: Option<String>,
+    /// The headers of an HTTP authorizer that the filter ExternalAuth copies. Listed: only those in `allowedResponseHeaders`, as Gateway API
+    /// v1.7.1 requires; it needs format level 5. AllByDefault: all, if a filter has no list. Default: Listed in an installation that began
+    /// with 0.3.0 or later, otherwise AllByDefault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external_auth_headers: Option<ExternalAuthHeaders>,
     /// The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
     /// it. Set the level of the older release before a rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -157,6 +162,15 @@ impl ShardPoolSpec {
         let seconds = self.load_balancer_delay_seconds?.clamp(1, 600);
         Some(Duration::from_secs(seconds.unsigned_abs().into()))
     }
+}
+
+/// The headers of an HTTP authorizer that the filter ExternalAuth copies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub enum ExternalAuthHeaders {
+    /// Only those in `allowedResponseHeaders`, as Gateway API v1.7.1 requires.
+    Listed,
+    /// All, if a filter has no list, as Gateway API v1.7.0 required.
+    AllByDefault,
 }
 
 /// Settings of the autoscaler.

@@ -113,6 +113,7 @@ impl Backup {
                     | FactKey::Pool
                     | FactKey::Usage(..)
                     | FactKey::ReservedName(_)
+                    | FactKey::FirstLevel
                     | FactKey::Requests(_))
             )
         });

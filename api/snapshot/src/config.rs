@@ -43,7 +43,7 @@ pub use self::client::{
 };
 pub use self::client_kind::ClientFieldKind;
 pub use self::cors::{Cors, canonical_origin};
-pub use self::external_auth::{AuthProtocol, ExternalAuth};
+pub use self::external_auth::{AuthProtocol, CONTROL_HEADERS, ExternalAuth};
 pub use self::filter::{Filter, PathChange, Redirect, Rewrite};
 pub use self::grpc::GrpcCondition;
 pub use self::header_changes::HeaderChanges;

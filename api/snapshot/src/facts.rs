@@ -77,6 +77,9 @@ pub enum FactKey {
     /// A hostname that a tenant has taken by first use.
     #[n(18)]
     ReservedName(#[n(0)] String),
+    /// The format level at which the installation began.
+    #[n(19)]
+    FirstLevel,
 }
 
 /// One fact.
@@ -141,6 +144,9 @@ pub enum Fact {
     /// See [`Reservation`].
     #[n(18)]
     ReservedName(#[n(0)] Reservation),
+    /// See [`RoutingSnapshot::first_level`](crate::RoutingSnapshot::first_level).
+    #[n(19)]
+    FirstLevel(#[n(0)] crate::Level),
 }
 
 fn without_live_spec<S: serde::Serializer>(

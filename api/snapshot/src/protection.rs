@@ -83,7 +83,11 @@ impl Filter {
             Self::Redirect(redirect) => {
                 (redirect.scheme.as_deref() == Some("https")).then_some(Restriction::HttpsRedirect)
             }
-            Self::ExternalAuth(authorizer) => Some(Restriction::Authorizer((**authorizer).clone())),
+            Self::ExternalAuth(authorizer) => Some(Restriction::Authorizer(ExternalAuth {
+                // The installation sets it for all versions of an object alike.
+                copies_only_listed: false,
+                ..(**authorizer).clone()
+            })),
             Self::Cors(cors) => Some(Restriction::Cors(cors.clone())),
             Self::BodyLimit(bytes) => Some(Restriction::BodyLimit(*bytes)),
             Self::Actions(actions) => {

@@ -11,8 +11,8 @@ use minicbor::{Decode, Encode, Encoder};
 use crate::chain::GatewayChain;
 use crate::spec_history::SpecHistory;
 use crate::{
-    Command, CommittedDelta, Delta, EntrySet, Epoch, FactsDelta, GatewayDelta, Level, Origin,
-    SetHash, SpecSet,
+    Command, CommittedDelta, Delta, EntrySet, Epoch, Fact, FactKey, FactsDelta, GatewayDelta,
+    Level, Op, Origin, SetHash, SpecSet,
 };
 
 /// The effect of one Raft entry; identical on every replica.
@@ -100,6 +100,16 @@ impl RoutingSnapshot {
         self.level
     }
 
+    /// The level at which the installation began. It selects the defaults that a release has changed.
+    /// `None` if the installation has ever had a level below [`Level::FIRST_LEVEL_FACT`].
+    pub fn first_level(&self) -> Option<Level> {
+        let bytes = self.facts.value(&crate::encode(&FactKey::FirstLevel))?;
+        match crate::decode("fact", bytes) {
+            Ok(Fact::FirstLevel(level)) => Some(level),
+            _ => None,
+        }
+    }
+
     /// The last valid version of each object, by its encoded key. Empty below [`Level::SPECS`].
     pub fn specs(&self) -> &SpecSet {
         &self.specs
@@ -174,6 +184,10 @@ impl RoutingSnapshot {
     fn set_level(&mut self, level: Level) -> Applied {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);
+        // An older release can run from now on, and objects can then rely on its defaults.
+        if self.level < Level::FIRST_LEVEL_FACT {
+            self.facts.apply(&Op::remove(&FactKey::FirstLevel));
+        }
         if self.level < Level::HISTORY {
             self.history = SpecHistory::default();
         }

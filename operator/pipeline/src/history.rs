@@ -142,6 +142,7 @@ pub(crate) fn is_listed(delta: &Delta, has_objects: bool) -> bool {
         Ok(
             FactKey::Requests(_)
             | FactKey::Usage(..)
+            | FactKey::FirstLevel
             | FactKey::RetiredPort(..)
             | FactKey::Pin(_)
             | FactKey::Rollback(_),

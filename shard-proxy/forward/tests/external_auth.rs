@@ -32,6 +32,7 @@ pub(crate) fn auth(protocol: AuthProtocol, body_bytes_max: u32) -> Filter {
         protocol,
         request_headers: vec!["cookie".into()],
         body_bytes_max,
+        copies_only_listed: false,
     }))
 }
 

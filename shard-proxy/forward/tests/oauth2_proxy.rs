@@ -52,6 +52,7 @@ fn a_browser_logs_in_and_its_session_is_renewed() {
         },
         request_headers: vec!["cookie".into()],
         body_bytes_max: 0,
+        copies_only_listed: false,
     }));
     let rules = vec![
         rule("/", &[("a", 1)], vec![check]),

@@ -18,7 +18,8 @@ use crate::config::{Filter, GatewayEntry, RuleSpec};
 const REAL_RULE: u64 = 31;
 /// What each level from 3 on adds to the number of an entry, highest first. A higher
 /// [`Level::MAX`] does not compile without its mark.
-const MARKS: [(Level, u8); Level::MAX.0 as usize - 2] = [(Level(4), 32), (Level(3), 16)];
+const MARKS: [(Level, u8); Level::MAX.0 as usize - 2] =
+    [(Level(5), 48), (Level(4), 32), (Level(3), 16)];
 
 impl GatewayEntry {
     /// Whether an encoded entry is a listener with filters or client settings.

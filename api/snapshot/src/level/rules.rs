@@ -39,7 +39,10 @@ struct_levels! {
         max_age_secs, matches_one_label
     }
     DirectResponse { status, headers, body }
-    ExternalAuth { target, protocol, request_headers, body_bytes_max }
+    ExternalAuth {
+        target, protocol, request_headers, body_bytes_max;
+        copies_only_listed => LISTED_HEADERS,
+    }
     HeaderChanges { set, add, remove }
     HeaderReplacement { name, pattern, value }
     Mirror { target, numerator, denominator }

@@ -42,6 +42,7 @@ fn authorizer(target: BackendTarget, path_prefix: &str) -> ExternalAuth {
         },
         request_headers: Vec::new(),
         body_bytes_max: 0,
+        copies_only_listed: false,
     }
 }
 
@@ -132,6 +133,18 @@ fn unverified_tls_needs_level_3_wherever_an_entry_refers_to_a_backend() {
             }],
         };
         check(GatewayEntry::StreamRule(stream), level);
+    }
+}
+
+#[test]
+fn a_filter_that_copies_only_listed_headers_needs_level_5() {
+    for (copies_only_listed, level) in [(false, 1), (true, 5)] {
+        let filters = vec![Filter::ExternalAuth(Box::new(ExternalAuth {
+            copies_only_listed,
+            ..authorizer(BackendTarget::Invalid, "")
+        }))];
+        check(rule(filters.clone(), BackendTarget::Invalid, vec![]), level);
+        check(listener(filters, vec![]), level);
     }
 }
 

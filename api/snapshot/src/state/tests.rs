@@ -225,6 +225,20 @@ fn a_lowered_state_has_the_bytes_of_one_that_was_never_raised() {
 }
 
 #[test]
+fn a_lowering_removes_the_first_level_for_good() {
+    let mut state = RoutingSnapshot::default();
+    state.apply(Revision(1), Command::SetLevel(Level(5)));
+    let mut delta = Delta::default();
+    delta.facts.ops = vec![Op::put(&FactKey::FirstLevel, &Fact::FirstLevel(Level(5)))];
+    state.apply(Revision(2), Command::Commit(delta));
+    assert_eq!(state.first_level(), Some(Level(5)));
+    state.apply(Revision(3), Command::SetLevel(Level(4)));
+    assert!(state.facts().is_empty());
+    state.apply(Revision(4), Command::SetLevel(Level(5)));
+    assert_eq!(state.first_level(), None);
+}
+
+#[test]
 #[should_panic(expected = "Run the newer release")]
 fn a_higher_level_is_refused_in_a_snapshot_and_in_the_log() {
     let newer = Level(Level::MAX.0 + 1);

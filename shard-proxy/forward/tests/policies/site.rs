@@ -368,6 +368,7 @@ pub(crate) fn authorizer_filter() -> ExternalAuth {
         },
         request_headers: Vec::new(),
         body_bytes_max: 0,
+        copies_only_listed: false,
     }
 }
 

@@ -17,7 +17,7 @@ pub(super) fn rules() -> Vec<RuleSpec> {
     let side = || BackendTarget::Backend(backend_key("side"));
     let authorizer = |body_bytes_max| {
         let protocol = AuthProtocol::Http { path_prefix: "/check".into(), response_headers: list("x-user") };
-        Filter::ExternalAuth(Box::new(ExternalAuth { target: side(), protocol, request_headers: list("cookie"), body_bytes_max }))
+        Filter::ExternalAuth(Box::new(ExternalAuth { target: side(), protocol, request_headers: list("cookie"), body_bytes_max, copies_only_listed: false }))
     };
     let cors = Cors {
         allow_origins: list("https://b.test"), allow_credentials: true, allow_methods: list("PUT"),

@@ -159,6 +159,13 @@ spec:
                   type: integer
                 maxItems: 1000
                 type: array
+              externalAuthHeaders:
+                description: The headers of an HTTP authorizer that the filter ExternalAuth copies.
+                enum:
+                - Listed
+                - AllByDefault
+                nullable: true
+                type: string
               formatLevel:
                 description: |-
                   The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs

@@ -261,6 +261,7 @@ impl Decoder<'_> {
             request_headers: lower(spec.allowed_headers),
             body_bytes_max: body_bytes_max
                 .ok_or_else(|| problem!("spec.extAuth.forwardBody.maxSize", "use at most 1Mi"))?,
+            copies_only_listed: false,
         };
         Ok(PolicyField::ExtAuth(Box::new(PolicyAuthorizer {
             filter,

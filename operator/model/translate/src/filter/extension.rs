@@ -101,6 +101,7 @@ fn external_auth(
         protocol,
         request_headers: auth.request_headers.clone(),
         body_bytes_max: auth.body_bytes_max,
+        copies_only_listed: false,
     };
     Ok((Filter::ExternalAuth(Box::new(auth)), unresolved))
 }

@@ -9,7 +9,7 @@ fn write_pool(site: &Site, spec: &Value) {
 }
 
 fn wait_for_level(site: &Site, level: u32) {
-    let expected = json!({"active": level, "highest": 4, "supported": 4, "stored": level});
+    let expected = json!({"active": level, "highest": 5, "supported": 5, "stored": level});
     wait_for("the level", || {
         (site.info()["formatLevel"] == expected).then_some(())
     });
@@ -34,9 +34,9 @@ fn the_level_follows_the_pool_the_objects_and_all_replicas() {
             .then_some(())
     });
     write_pool(&site, &json!({}));
-    site.wait_for_problem("is not raised to 4, because member");
+    site.wait_for_problem("is not raised to 5, because member");
     site.start_operator(absent);
-    wait_for_level(&site, 4);
+    wait_for_level(&site, 5);
     site.wait_until_healthy();
     assert!(site.get(absent, "/dump").to_string().contains("Preserve"));
 
@@ -47,7 +47,7 @@ fn the_level_follows_the_pool_the_objects_and_all_replicas() {
     assert!(
         site.shardway(&["status"])
             .unwrap()
-            .contains("level 1 of 4; a rollback is possible")
+            .contains("level 1 of 5; a rollback is possible")
     );
     assert!((0..3).all(|replica| site.log(replica).contains("raft snapshot saved")));
     site.kill_all();

@@ -222,6 +222,7 @@ fn check_facts(state: &RoutingSnapshot) -> Checked {
         let is_lasting = matches!(
             fact,
             Fact::Pool(_)
+                | Fact::FirstLevel(_)
                 | Fact::Tenant(_)
                 | Fact::Requests(_)
                 | Fact::RetiredPort(_)
