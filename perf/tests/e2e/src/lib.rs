@@ -5,9 +5,11 @@
 
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+pub mod api_server;
 mod neighbour;
 mod processes;
 mod programs;
+pub mod store;
 mod volume;
 
 use std::fs;

@@ -31,6 +31,11 @@ impl SmallVolume {
         std::fs::write(self.path().join("filler"), vec![1; 48 << 20]).unwrap_err();
     }
 
+    /// Undoes [`SmallVolume::fill`].
+    pub fn free(&self) {
+        std::fs::remove_file(self.path().join("filler")).unwrap();
+    }
+
     /// Freezes a volume of [`SmallVolume::mount_ext4`].
     pub fn freeze(&self) -> Frozen {
         let script = r#"mountpoint -q "$0" && fsfreeze -f "$0" && { trap '' PIPE; echo; read _; fsfreeze -u "$0"; }"#;

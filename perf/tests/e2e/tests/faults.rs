@@ -1,7 +1,6 @@
 //! Faults of disks, leaders and API servers: three real operators and two real shards, on fake API servers that can fall behind.
 //! `runbooks/faults.md` lists the promises.
 
-mod api_server;
 mod disks;
 mod group;
 mod invariants;
@@ -9,5 +8,4 @@ mod leaders;
 mod link;
 mod shards;
 mod statuses;
-mod store;
 mod usage;

@@ -200,9 +200,12 @@ fn replace_addresses(packet: &mut [u8; PACKET_BYTES_MAX], new: &[u8]) {
     packet[ADDRESSES].copy_from_slice(new);
 }
 
-/// Returns the device `linkNUMBER`. Source: `linux/if_tun.h`.
+/// Creates the TUN device `linkNUMBER`, which carries IP packets. Source: `linux/if_tun.h`.
+///
+/// # Errors
+/// If this process may not create one.
 #[allow(unsafe_code)] // the standard library has no ioctl
-fn create_device() -> io::Result<(File, u8)> {
+pub fn create_device() -> io::Result<(File, u8)> {
     const TUNSETIFF: c_ulong = 0x4004_54ca;
     const IFF_TUN_NO_PI: u16 = 0x1001;
     unsafe extern "C" {

@@ -11,10 +11,10 @@ use perf_e2e::{Programs, SmallVolume, wait_for};
 use perf_load::marked;
 use serde_json::{Value, json};
 
-use super::api_server::ApiServer;
 use super::invariants::Invariants;
 use super::link::Link;
-use super::store::Store;
+use perf_e2e::api_server::ApiServer;
+use perf_e2e::store::Store;
 
 const STREAM_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;

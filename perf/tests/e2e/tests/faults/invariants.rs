@@ -12,7 +12,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use perf_load::marked;
 
-use super::store::{Store, meta};
+use perf_e2e::store::{Store, meta};
 
 /// The thread that checks them. It ends when the sender is dropped.
 pub(crate) struct Invariants(Option<(mpsc::SyncSender<()>, JoinHandle<BTreeSet<String>>)>);

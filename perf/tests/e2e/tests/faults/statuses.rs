@@ -7,7 +7,7 @@ use perf_load::marked;
 use serde_json::{Value, json};
 
 use super::group::Group;
-use super::store::meta;
+use perf_e2e::store::meta;
 
 #[test]
 fn gateways_keep_their_addresses_and_stay_programmed_when_the_leader_changes() {

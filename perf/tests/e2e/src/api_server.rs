@@ -2,35 +2,38 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use super::store::{Store, merge, meta};
+use crate::store::{Store, merge, meta};
 
-const CUSTOM_RESOURCES: [&str; 6] = [
+const CUSTOM_RESOURCES: [&str; 7] = [
     "gatewayclasses",
     "gateways",
     "httproutes",
     "grpcroutes",
     "referencegrants",
+    "securitypolicies",
     "shardpools",
 ];
 
-pub(crate) struct ApiServer {
-    pub(crate) address: SocketAddr,
+/// The server of one replica. It serves until its process ends.
+pub struct ApiServer {
+    /// Where it listens, without TLS.
+    pub address: SocketAddr,
     store: Arc<Mutex<Store>>,
     /// While set, all reads get this old state, even quorum reads.
     frozen: Mutex<Option<Store>>,
     /// Watches that began earlier get no more events.
     silenced_at: Mutex<Option<Instant>>,
     /// The plural of a kind for which new requests get 403.
-    pub(crate) forbidden: Mutex<Option<&'static str>>,
+    pub forbidden: Mutex<Option<&'static str>>,
     /// Method and path of each write.
-    pub(crate) writes: Mutex<Vec<String>>,
+    pub writes: Mutex<Vec<String>>,
 }
 
 #[derive(Default)]
@@ -43,8 +46,14 @@ struct Request {
 }
 
 impl ApiServer {
-    pub(crate) fn start(store: Arc<Mutex<Store>>) -> Arc<Self> {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    /// Starts a server on a loopback address.
+    pub fn start(store: Arc<Mutex<Store>>) -> Arc<Self> {
+        Self::start_at(Ipv4Addr::LOCALHOST, store)
+    }
+
+    /// Starts a server on a free port of an address.
+    pub fn start_at(ip: Ipv4Addr, store: Arc<Mutex<Store>>) -> Arc<Self> {
+        let listener = TcpListener::bind((ip, 0)).unwrap();
         let server = Arc::new(Self {
             address: listener.local_addr().unwrap(),
             store,
@@ -63,12 +72,13 @@ impl ApiServer {
         server
     }
 
-    pub(crate) fn freeze(&self, is_frozen: bool) {
+    /// Answers all reads with the current state from now on, or follows the store again.
+    pub fn freeze(&self, is_frozen: bool) {
         *self.frozen.lock() = is_frozen.then(|| self.store.lock().clone());
     }
 
     /// The open watches die without a reset.
-    pub(crate) fn silence_watches(&self) {
+    pub fn silence_watches(&self) {
         *self.silenced_at.lock() = Some(Instant::now());
     }
 
@@ -157,6 +167,9 @@ impl ApiServer {
         if plural == "events" {
             return (201, request.body.clone());
         }
+        if plural == "tokenreviews" {
+            return (201, review(&request.body));
+        }
         self.writes
             .lock()
             .push(format!("{} {}", request.method, request.path));
@@ -241,6 +254,20 @@ impl Request {
             && terms("fieldSelector")
                 .all(|(field, value)| field.split('.').fold(object, |of, name| &of[name]) == value)
     }
+}
+
+/// Accepts each token of the form `ACCOUNT POD`.
+fn review(request: &Value) -> Value {
+    let spec = &request["spec"];
+    let owner = spec["token"]
+        .as_str()
+        .and_then(|token| token.split_once(' '));
+    let status = owner.map(|(account, pod)| {
+        let extra = json!({"authentication.kubernetes.io/pod-name": [pod]});
+        let user = json!({"username": account, "extra": extra});
+        json!({"authenticated": true, "audiences": spec["audiences"], "user": user})
+    });
+    json!({"metadata": {}, "spec": spec, "status": status})
 }
 
 fn head(code: u16) -> String {

@@ -1,50 +1,60 @@
 //! The objects of the fake API servers, as a log of events.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use serde_json::{Value, json};
 
+/// One change of an object.
 #[derive(Clone)]
-pub(crate) struct Event {
-    pub(crate) plural: String,
-    pub(crate) type_: &'static str,
-    pub(crate) object: Value,
+pub struct Event {
+    /// The resource, such as `gateways`.
+    pub plural: String,
+    /// `ADDED`, `MODIFIED` or `DELETED`.
+    pub type_: &'static str,
+    /// The object after the change, or before its deletion.
+    pub object: Value,
+    /// From this time on, readers see the change.
+    pub at: Instant,
 }
 
+/// The current objects, and all their changes.
 #[derive(Clone, Default)]
-pub(crate) struct Store {
+pub struct Store {
     /// The resource version of an event is its index plus 1.
-    pub(crate) log: Vec<Event>,
+    pub log: Vec<Event>,
     /// By plural, namespace and name.
     objects: BTreeMap<[String; 3], Value>,
 }
 
 /// A field of the metadata, or the empty text.
-pub(crate) fn meta<'a>(object: &'a Value, field: &str) -> &'a str {
+pub fn meta<'a>(object: &'a Value, field: &str) -> &'a str {
     object["metadata"][field].as_str().unwrap_or_default()
 }
 
 impl Store {
     /// Null if the object does not exist.
-    pub(crate) fn get(&self, plural: &str, namespace: &str, name: &str) -> Value {
+    pub fn get(&self, plural: &str, namespace: &str, name: &str) -> Value {
         self.objects
             .get(&[plural, namespace, name].map(str::to_owned))
             .cloned()
             .unwrap_or_default()
     }
 
-    pub(crate) fn list(&self, plural: &str) -> Vec<Value> {
+    /// Copies of all objects of a resource.
+    pub fn list(&self, plural: &str) -> Vec<Value> {
         self.iter(plural).cloned().collect()
     }
 
-    pub(crate) fn iter(&self, plural: &str) -> impl Iterator<Item = &Value> {
+    /// All objects of a resource.
+    pub fn iter(&self, plural: &str) -> impl Iterator<Item = &Value> {
         let first = [plural, "", ""].map(str::to_owned);
         let rest = self.objects.range(first..);
         rest.map_while(move |(key, object)| (key[0] == plural).then_some(object))
     }
 
     /// Creates or replaces an object. It keeps its status unless the new version has one. A Service gets an address at once.
-    pub(crate) fn put(&mut self, plural: &str, mut object: Value) -> Value {
+    pub fn put(&mut self, plural: &str, mut object: Value) -> Value {
         let key = [plural, meta(&object, "namespace"), meta(&object, "name")].map(str::to_owned);
         let old = self.objects.remove(&key).unwrap_or_default();
         let uid = old["metadata"]["uid"]
@@ -73,7 +83,8 @@ impl Store {
         object
     }
 
-    pub(crate) fn delete(&mut self, plural: &str, namespace: &str, name: &str) {
+    /// Deletes an object, if it exists.
+    pub fn delete(&mut self, plural: &str, namespace: &str, name: &str) {
         if let Some(object) = self
             .objects
             .remove(&[plural, namespace, name].map(str::to_owned))
@@ -88,13 +99,14 @@ impl Store {
             plural: plural.to_owned(),
             type_,
             object: object.clone(),
+            at: Instant::now(),
         });
         object
     }
 }
 
 /// Applies a merge patch (RFC 7386).
-pub(crate) fn merge(target: &mut Value, patch: &Value) {
+pub fn merge(target: &mut Value, patch: &Value) {
     let (Some(fields), Some(changes)) = (target.as_object_mut(), patch.as_object()) else {
         return target.clone_from(patch);
     };
