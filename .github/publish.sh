@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Pushes the images and the chart of a release to a registry. Needs skopeo, the client of Docker and Helm, which must be logged in.
+# Pushes the images and the chart of a release to a registry. Needs skopeo and Helm, which must be logged in.
 #   .github/publish.sh FOLDER VERSION REGISTRY
 # FOLDER has the files of `cargo xtask release --registry REGISTRY`.
 set -euo pipefail
@@ -19,17 +19,8 @@ if ! grep --quiet --line-regexp --fixed-strings "  registry: \"$registry\"" <<< 
 fi
 
 for image in operator shard-proxy shardway; do
-  name=$registry/shardway/$image:$version
-  parts=()
-  for archive in "image-$image-$version"-linux-*.tar; do
-    arch=${archive##*-}
-    part=$name-${arch%.tar}
-    # The SBOM has these digests.
-    skopeo copy --quiet --preserve-digests "oci-archive:$archive" "docker://$part"
-    parts+=("$part")
-  done
-  docker manifest create "$name" "${parts[@]}"
-  docker manifest push --purge "$name"
+  # The SBOMs have the digests of the images in the index.
+  skopeo copy --quiet --all --preserve-digests "oci-archive:image-$image-$version.tar" "docker://$registry/shardway/$image:$version"
 done
 
 # Last, so that a published chart always has its images.

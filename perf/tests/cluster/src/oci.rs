@@ -41,6 +41,51 @@ pub struct Archive {
     pub bytes: Vec<u8>,
     /// Digest of the manifest, which identifies the image in a registry.
     pub digest: String,
+    /// The entry of the image in an index.
+    descriptor: Value,
+    /// The manifest and all blobs that it refers to.
+    blobs: Vec<Blob>,
+}
+
+/// Writes the archive of an image index, from which each node pulls the image of its architecture.
+///
+/// # Errors
+/// Returns an error if `sha256sum` fails.
+pub fn index_archive(name: &str, images: &[&Archive]) -> anyhow::Result<Vec<u8>> {
+    let entries = images.iter().map(|image| image.descriptor.clone());
+    let index = Blob::new("index.v1+json", index_of(entries).to_string().into())?;
+    let mut tar = layout(&index_of([named(index.descriptor(), name)]))?;
+    // The architectures can have equal layers.
+    let blobs = images.iter().flat_map(|image| &image.blobs).chain([&index]);
+    let files: BTreeMap<_, _> = blobs.map(|blob| (blob.path(), &blob.bytes)).collect();
+    for (path, bytes) in files {
+        tar.file(&path, 0o644, bytes)?;
+    }
+    Ok(tar.finish())
+}
+
+/// Begins an archive with the files that lead to its images.
+fn layout(index: &Value) -> anyhow::Result<Tar> {
+    let mut tar = Tar::default();
+    tar.file("oci-layout", 0o644, br#"{"imageLayoutVersion":"1.0.0"}"#)?;
+    tar.file("index.json", 0o644, index.to_string().as_bytes())?;
+    Ok(tar)
+}
+
+fn index_of(entries: impl IntoIterator<Item = Value>) -> Value {
+    json!({
+        "schemaVersion": 2,
+        "mediaType": format!("{MEDIA_TYPE}.index.v1+json"),
+        "manifests": entries.into_iter().collect::<Vec<_>>(),
+    })
+}
+
+fn named(mut descriptor: Value, name: &str) -> Value {
+    descriptor["annotations"] = json!({
+        "io.containerd.image.name": name,
+        "org.opencontainers.image.ref.name": name,
+    });
+    descriptor
 }
 
 impl Image<'_> {
@@ -64,17 +109,25 @@ impl Image<'_> {
             "RepoTags": self.names,
             "Layers": layers.iter().map(|blob| blob.path()).collect::<Vec<_>>(),
         }]);
-        let mut tar = Tar::default();
-        tar.file("oci-layout", 0o644, br#"{"imageLayoutVersion":"1.0.0"}"#)?;
-        let index = self.index(&manifest).to_string();
-        tar.file("index.json", 0o644, index.as_bytes())?;
+        let mut descriptor = manifest.descriptor();
+        descriptor["platform"] = json!({"architecture": self.architecture, "os": "linux"});
+        let entries = self
+            .names
+            .iter()
+            .map(|name| named(descriptor.clone(), name));
+        let mut tar = layout(&index_of(entries))?;
         tar.file("manifest.json", 0o644, docker.to_string().as_bytes())?;
-        for blob in [&manifest, &config].into_iter().chain(layers) {
+        let digest = format!("sha256:{}", manifest.sha256);
+        let mut blobs = vec![manifest, config];
+        blobs.extend(layers.into_iter().cloned());
+        for blob in &blobs {
             tar.file(&blob.path(), 0o644, &blob.bytes)?;
         }
         Ok(Archive {
             bytes: tar.finish(),
-            digest: format!("sha256:{}", manifest.sha256),
+            digest,
+            descriptor,
+            blobs,
         })
     }
 
@@ -94,24 +147,6 @@ impl Image<'_> {
             },
             "rootfs": {"type": "layers", "diff_ids": diff_ids},
             "history": vec![json!({"created": self.created, "created_by": "cargo xtask"}); diff_ids.len()],
-        })
-    }
-
-    /// The index has an entry for each name.
-    fn index(&self, manifest: &Blob) -> Value {
-        let entries = self.names.iter().map(|name| {
-            let mut entry = manifest.descriptor();
-            entry["platform"] = json!({"architecture": self.architecture, "os": "linux"});
-            entry["annotations"] = json!({
-                "io.containerd.image.name": name,
-                "org.opencontainers.image.ref.name": name,
-            });
-            entry
-        });
-        json!({
-            "schemaVersion": 2,
-            "mediaType": format!("{MEDIA_TYPE}.index.v1+json"),
-            "manifests": entries.collect::<Vec<_>>(),
         })
     }
 }
@@ -187,7 +222,7 @@ pub fn gzip(content: &[u8], level: u8) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Content that is stored under its hash.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Blob {
     /// End of the media type.
     kind: &'static str,
@@ -253,5 +288,41 @@ mod tests {
         let diff_id = format!("sha256:{}", sha256(&plain).unwrap());
         assert_eq!(config["rootfs"]["diff_ids"], json!([diff_id]));
         assert_eq!(plain, system_files().unwrap().finish());
+    }
+
+    #[test]
+    fn one_name_leads_to_the_image_of_each_architecture() {
+        let layer = Layer::plain(system_files().unwrap()).unwrap();
+        let architectures = ["amd64", "arm64"];
+        let images = architectures.map(|architecture| {
+            let image = Image {
+                names: Vec::new(),
+                architecture,
+                entrypoint: "/b",
+                layers: vec![&layer],
+                labels: BTreeMap::new(),
+                created: "1970-01-01T00:00:00Z",
+            };
+            image.archive().unwrap()
+        });
+        let archive = index_archive("docker.io/a/b:1", &images.each_ref()).unwrap();
+        let file = |path: &str| filter(Command::new("tar").args(["-xO", path]), &archive).unwrap();
+        let parse = |content: Vec<u8>| serde_json::from_slice::<Value>(&content).unwrap();
+        let blob = |descriptor: &Value| {
+            let digest = descriptor["digest"].as_str().unwrap();
+            file(&format!("blobs/{}", digest.replace(':', "/")))
+        };
+        let index = parse(blob(&parse(file("index.json"))["manifests"][0]));
+        for (number, architecture) in architectures.into_iter().enumerate() {
+            let entry = &index["manifests"][number];
+            assert_eq!(entry["platform"]["architecture"], architecture);
+            assert_eq!(entry["digest"], images[number].digest);
+            let manifest = parse(blob(entry));
+            assert_eq!(
+                parse(blob(&manifest["config"]))["architecture"],
+                architecture
+            );
+            assert_eq!(blob(&manifest["layers"][0]), layer.blob.bytes);
+        }
     }
 }

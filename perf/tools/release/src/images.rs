@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::ensure;
-use perf_cluster::oci::{self, Layer};
+use perf_cluster::oci::{self, Archive, Layer};
 use perf_cluster::tar::Tar;
 
 use crate::debian::Base;
@@ -37,13 +37,13 @@ pub(crate) const IMAGES: [Image; 3] = [
     },
 ];
 
-/// Writes the archives of one architecture. Returns each image with its digest.
+/// Writes the archives of one architecture. Returns each image with its archive.
 pub(crate) fn write(
     release: &Release,
     base: &Base,
     programs: &[Program],
     notices: &str,
-) -> anyhow::Result<Vec<(&'static Image, String)>> {
+) -> anyhow::Result<Vec<(&'static Image, Archive)>> {
     let compress = |tar| Layer::compressed(tar, release.gzip_level);
     let mut licences = Tar::default();
     let ours = files::read(&release.root.join("LICENSE"))?;
@@ -68,7 +68,7 @@ pub(crate) fn write(
         }
         layers.insert(program.name, compress(tar)?);
     }
-    let mut digests = Vec::new();
+    let mut archives = Vec::new();
     for image in &IMAGES {
         let own = image.programs.iter().map(|name| &layers[name]);
         let archive = oci::Image {
@@ -80,10 +80,29 @@ pub(crate) fn write(
             created: &release.time()?,
         }
         .archive()?;
-        files::write(&release.image_archive(image.name, base.arch), archive.bytes)?;
-        digests.push((image, archive.digest));
+        files::write(
+            &release.image_archive(image.name, base.arch),
+            &archive.bytes,
+        )?;
+        archives.push((image, archive));
     }
-    Ok(digests)
+    Ok(archives)
+}
+
+/// Writes for each image one archive with all its architectures.
+pub(crate) fn write_indexes(
+    release: &Release,
+    archives: &[(&Image, Archive)],
+) -> anyhow::Result<()> {
+    for image in &IMAGES {
+        let own = archives
+            .iter()
+            .filter(|(owner, _)| owner.name == image.name);
+        let own: Vec<_> = own.map(|(_, archive)| archive).collect();
+        let index = oci::index_archive(&release.image_name(image.name), &own)?;
+        files::write(&release.index_archive(image.name), index)?;
+    }
+    Ok(())
 }
 
 fn path(program: &str) -> String {

@@ -41,10 +41,12 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use clap::Parser;
+use perf_cluster::oci::Archive;
 
 use crate::arch::Arch;
 use crate::compile::{Build, Profile};
 use crate::debian::Base;
+use crate::images::Image;
 use crate::page::Bundled;
 use crate::pgo::Trainer;
 use crate::programs::Glibc;
@@ -228,6 +230,7 @@ fn build(
         })
     });
     let bases = bases.collect::<anyhow::Result<Vec<_>>>()?;
+    let mut archives = Vec::new();
     for (&(arch, folder), base) in sources.iter().zip(&bases) {
         let folder = match folder {
             Some(folder) => folder.to_owned(),
@@ -238,20 +241,24 @@ fn build(
                 Ok(folder)
             })?,
         };
-        package(release, base, &folder, &bundled, flags.glibc_max)
+        let images = package(release, base, &folder, &bundled, flags.glibc_max)
             .with_context(|| format!("package the programs for {arch}"))?;
+        archives.extend(images);
     }
+    stage("image indexes", || {
+        images::write_indexes(release, &archives)
+    })?;
     stage("checksums", || checksums::write(&release.out))
 }
 
-/// Writes the files of one architecture.
+/// Writes the files of one architecture. Returns its images.
 fn package(
     release: &Release,
     base: &Base,
     folder: &Path,
     bundled: &[Bundled],
     glibc_max: Option<Glibc>,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Vec<(&'static Image, Archive)>> {
     let arch = base.arch;
     let programs = stage(&format!("{arch}: reading the programs"), || {
         programs::read(folder, arch)
@@ -278,5 +285,6 @@ fn package(
     })?;
     stage(&format!("{arch}: SBOM"), || {
         sbom::write(release, base, &programs, &linked, bundled, &images)
-    })
+    })?;
+    Ok(images)
 }

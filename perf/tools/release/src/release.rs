@@ -101,6 +101,11 @@ impl Release {
         self.out.join(name)
     }
 
+    /// The archive with all architectures of an image.
+    pub(crate) fn index_archive(&self, image: &str) -> PathBuf {
+        self.out.join(format!("image-{image}-{VERSION}.tar"))
+    }
+
     /// The packaged chart, with the name that Helm gives it.
     pub(crate) fn chart(&self) -> PathBuf {
         self.out.join(format!("shardway-{VERSION}.tgz"))

@@ -6,6 +6,7 @@
 //! ```
 
 use anyhow::Context;
+use perf_cluster::oci::Archive;
 use perf_cluster::oci::sha256;
 use serde_json::{Value, json};
 
@@ -43,7 +44,7 @@ pub(crate) fn write(
     programs: &[Program],
     linked: &Linked,
     bundled: &[Bundled],
-    images: &[(&Image, String)],
+    images: &[(&Image, Archive)],
 ) -> anyhow::Result<()> {
     let mut graph = Graph::default();
     let of_page = Vec::from_iter(bundled.iter().map(|package| {
@@ -81,7 +82,7 @@ pub(crate) fn write(
         let reference = format!("program:{}", program.name);
         parts.push(graph.add(reference, entry, &[package, std.clone()]));
     }
-    for (image, digest) in images {
+    for (image, Archive { digest, .. }) in images {
         let name = release.image_name(image.name);
         let (repository, _) = name.rsplit_once(':').context("an image has no tag")?;
         let mut entry = component("container", repository, VERSION, LICENCE);

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, ensure};
+use perf_cluster::oci;
 use perf_cluster::run::output;
 use serde_json::Value;
 
@@ -32,7 +33,12 @@ pub(super) fn test(release: &Release, arch: Arch, scratch: &Path) -> anyhow::Res
             let found = &found["Architecture"];
             ensure!(found == arch.name(), "{name} is for {found}");
         }
-        unpack(&archive, &folder, &root)?;
+        unpack(&release.index_archive(name), arch, &folder, &root)?;
+        let selected = oci::sha256(&files::read(&folder.join("manifest.json"))?)?;
+        ensure!(
+            digest == format!("sha256:{selected}"),
+            "the index of {name} has another image for {arch} than its own archive"
+        );
         for path in files::below(&root)? {
             let mode = root.join(&path).metadata()?.permissions().mode();
             ensure!(
@@ -63,10 +69,10 @@ fn inspect(format: &str, archive: &Path) -> anyhow::Result<Value> {
     Ok(serde_json::from_str(&text)?)
 }
 
-/// Unpacks the layers into `root`. skopeo verifies their digests.
-fn unpack(archive: &Path, folder: &Path, root: &Path) -> anyhow::Result<()> {
+/// Unpacks the layers of one architecture into `root`. skopeo verifies their digests.
+fn unpack(archive: &Path, arch: Arch, folder: &Path, root: &Path) -> anyhow::Result<()> {
     let mut skopeo = Command::new("skopeo");
-    skopeo.args(["--insecure-policy", "copy"]);
+    skopeo.args(["--insecure-policy", "--override-arch", arch.name(), "copy"]);
     skopeo.arg(format!("oci-archive:{}", archive.display()));
     output(skopeo.arg(format!("dir:{}", folder.display())))?;
     let manifest: Value = serde_json::from_slice(&files::read(&folder.join("manifest.json"))?)?;
