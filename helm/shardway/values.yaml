@@ -92,7 +92,7 @@ operator:
   # Security context of the pods. Empty: runAsUser, runAsGroup and fsGroup are 65532, or not set on OpenShift. runAsNonRoot and
   # seccompProfile apply unless this value contains them.
   securityContext: {}
-  # Node labels that a node needs to run a replica.
+  # Node labels that a node needs to run a replica, besides kubernetes.io/os: linux.
   nodeSelector: {}
   # Taints that the pods tolerate.
   tolerations: []
@@ -216,7 +216,7 @@ console:
   podAnnotations: {}
   # Security context of the pods, as operator.securityContext.
   securityContext: {}
-  # Node labels that a node needs to run a replica.
+  # Node labels that a node needs to run a replica, besides kubernetes.io/os: linux.
   nodeSelector: {}
   # Taints that the pods tolerate.
   tolerations: []
@@ -319,6 +319,9 @@ namespaces: []
 networkPolicy:
   # Whether the chart creates NetworkPolicies for the operator, the shards and the console.
   enabled: true
+  # Whether the operator also lists each target port in a NetworkPolicy, for network plugins that ignore port ranges: true, false or
+  # auto. auto is true unless the cluster has the API networking.k8s.aws/v1alpha1, because the Amazon VPC CNI limits the number of ports.
+  listPorts: auto
   # NetworkPolicy peers that can connect to the admin ports (metrics, health). Empty: all pods in the namespace of
   # the release, except the shards. For Prometheus in the namespace "monitoring":
   # [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]

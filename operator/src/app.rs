@@ -8,7 +8,7 @@ use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::task;
 use operator_consensus::Log;
-use operator_infrastructure::{PodSettings, PoolController, ServiceController, WorkloadScaler};
+use operator_infrastructure::{PoolController, PortList, ServiceController, WorkloadScaler};
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
     Backups, GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, handover, rollout,
@@ -210,7 +210,7 @@ impl App {
             overview: pipeline.overview(),
         }));
         metrics.extend(ends_metrics);
-        metrics.extend(service_metrics);
+        metrics.extend(service_metrics.into_iter().flatten());
         metrics.extend(replica_metrics);
         metrics.extend(security.metrics);
         let health = api_server.map(ApiServerHealth::start);
@@ -353,16 +353,7 @@ fn services(
 ) -> anyhow::Result<GatewayServices> {
     let (service_controller, observed) =
         ServiceController::start(server, pool.clone(), &config.namespaces);
-    let pods = PodSettings {
-        image: config.shard_image.clone(),
-        pull_policy: None,
-        service_account: config.shard_service_account.clone(),
-        operator: config.stream_of_replicas()?,
-        protected: config.protected()?,
-        trust: config.object_name("trust"),
-        audience: operator_identity::kube::AUDIENCE.into(),
-        log_format: config.log_format.as_str().to_owned(),
-    };
+    let pods = config.pod_settings()?;
     let replica = config.pod_name.clone().unwrap_or_default();
     let pool_controller = PoolController::start(
         server,
@@ -372,7 +363,9 @@ fn services(
         service_controller.pods(),
     );
     let workloads = WorkloadScaler::start(service_controller.tenants(), &replica);
-    Ok(GatewayServices::new(
+    let port_list = config.port_list.as_deref();
+    let port_list = port_list.map(|name| PortList::start(&pool.namespace, name));
+    let services = GatewayServices::new(
         service_controller,
         observed,
         pool_controller,
@@ -380,5 +373,6 @@ fn services(
         config
             .class_finalizer
             .then(operator_infrastructure::ClassFinalizers::start),
-    ))
+    );
+    Ok(services.with_port_list(port_list))
 }

@@ -11,6 +11,7 @@ use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::LogFormat;
 use clap::Parser;
+use operator_infrastructure::PodSettings;
 use operator_placement::AddressRange;
 
 /// Where objects come from.
@@ -237,6 +238,11 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_CLASS_FINALIZER", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
     pub(crate) class_finalizer: bool,
 
+    /// With --pool: a NetworkPolicy in the operator's namespace. The operator replaces its ingress
+    /// rules with the target ports of all Gateways
+    #[arg(long, env = "SHARDWAY_PORT_LIST", value_name = "NAME")]
+    pub(crate) port_list: Option<String>,
+
     /// With --pool: addresses that routes must not reach, besides those of the operator and the shards, comma-separated: IP,
     /// IP:PORT, CIDR, NAME or NAME:PORT
     #[arg(
@@ -379,6 +385,20 @@ impl Config {
         let replicas = format!("{service}.{}.svc", self.namespace()?);
         let configured = self.protected.iter().cloned();
         Ok([replicas].into_iter().chain(configured).collect())
+    }
+
+    /// The settings of the shards' pods that are not in the ShardPool.
+    pub(crate) fn pod_settings(&self) -> anyhow::Result<PodSettings> {
+        Ok(PodSettings {
+            image: self.shard_image.clone(),
+            pull_policy: None,
+            service_account: self.shard_service_account.clone(),
+            operator: self.stream_of_replicas()?,
+            protected: self.protected()?,
+            trust: self.object_name("trust"),
+            audience: operator_identity::kube::AUDIENCE.into(),
+            log_format: self.log_format.as_str().to_owned(),
+        })
     }
 
     /// Settings for translation that depend on the source. In a cluster, tenants must not choose addresses freely. Without a pool,

@@ -86,7 +86,9 @@ imagePullSecrets:
   - name: {{ . }}
   {{- end }}
 {{- end }}
-{{- range $field := tuple "priorityClassName" "nodeSelector" "tolerations" }}
+nodeSelector:
+  {{- merge (dict) ($values.nodeSelector | default dict) (dict "kubernetes.io/os" "linux") | toYaml | nindent 2 }}
+{{- range $field := tuple "priorityClassName" "tolerations" }}
 {{- with get $values $field }}
 {{ dict $field . | toYaml }}
 {{- end }}
@@ -133,8 +135,7 @@ imagePullSecrets:
 - apiGroups: [discovery.k8s.io]
   resources: [endpointslices/restricted]
   verbs: [create]
-# The operator reads only those that other objects refer to, by name. Of the others, it watches the metadata: of ConfigMaps, and of
-# Secrets of type kubernetes.io/tls.
+# The operator reads only those that other objects refer to, by name. To notice their changes, it watches the metadata of all.
 - apiGroups: [""]
   resources: [secrets, configmaps]
   verbs: [get, list, watch]
@@ -177,6 +178,18 @@ prometheus.io/port: "7002"
 {{- /* With --set, a fraction is a string. */ -}}
 {{- with $otlp.tracePercent }}{{ $_ := set $otlp "tracePercent" (float64 .) }}{{ end -}}
 {{- toYaml $otlp -}}
+{{- end -}}
+
+{{/*
+Name of the NetworkPolicy in which the operator lists the target ports; empty if there is none. The agent of the Amazon VPC CNI supports
+ranges, but only 24 entries for a source, so a list could displace them.
+*/}}
+{{- define "shardway.portList" -}}
+{{- $value := toString (dig "listPorts" "auto" .Values.networkPolicy) -}}
+{{- $isAmazon := .Capabilities.APIVersions.Has "networking.k8s.aws/v1alpha1" -}}
+{{- if and .Values.networkPolicy.enabled (or (eq $value "true") (and (eq $value "auto") (not $isAmazon))) -}}
+{{ include "shardway.name" . }}-shard-ports
+{{- end -}}
 {{- end -}}
 
 {{/* The last ingress rules of each NetworkPolicy. */}}

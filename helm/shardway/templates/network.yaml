@@ -110,6 +110,23 @@ spec:
         - port: 7002
     {{- include "shardway.extraIngress" . | nindent 4 }}
   # Egress is not restricted, because backends can have any address.
+{{- with include "shardway.portList" . }}
+---
+# For network plugins that ignore endPort. The operator adds a rule with each target port that is in use.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ . }}
+  namespace: {{ $.Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway-shard
+    {{- include "shardway.labels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "shardway.shardSelector" $ | nindent 6 }}
+  policyTypes: [Ingress]
+{{- end }}
 {{- if include "shardway.hasConsole" . }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -130,6 +130,10 @@ spec:
             - name: SHARDWAY_CLASS_FINALIZER
               value: "true"
             {{- end }}
+            {{- with include "shardway.portList" . }}
+            - name: SHARDWAY_PORT_LIST
+              value: {{ . }}
+            {{- end }}
             {{- if $hasEtcd }}
             - name: SHARDWAY_STORE
               value: {{ .Values.operator.store | quote }}

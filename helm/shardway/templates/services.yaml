@@ -1,3 +1,7 @@
+{{- /*
+The Services select the same pods, but some clusters refuse equal selectors in a namespace. The pods of each release have all these
+labels, so an upgrade removes no endpoint.
+*/ -}}
 # Gives each replica a DNS name, for the other replicas and for shards. A shard tries one replica after the other.
 apiVersion: v1
 kind: Service
@@ -37,6 +41,7 @@ spec:
   ipFamilyPolicy: PreferDualStack
   selector:
     {{- include "shardway.operatorSelector" . | nindent 4 }}
+    app.kubernetes.io/part-of: shardway
   ports:
     - name: stream
       port: 7000
@@ -55,7 +60,8 @@ metadata:
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
-    {{- include "shardway.operatorSelector" . | nindent 4 }}
+    {{- omit (include "shardway.operatorSelector" . | fromYaml) "app.kubernetes.io/name" | toYaml | nindent 4 }}
+    app.kubernetes.io/part-of: shardway
   ports:
     - name: admin
       port: 7002

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api::condition::Reason;
 use api::wake::{WakeAction, Workload};
-use api::{GatewayKey, Revision, TenantDirectory};
+use api::{GatewayKey, PortKey, Revision, TenantDirectory};
 use api_pool::PoolSize;
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
@@ -13,8 +13,8 @@ use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
     BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService,
-    PoolController, PoolPods, PoolSpec, RequestedAddress, ServiceController, ServiceSettings,
-    WorkloadScaler, service_type,
+    PoolController, PoolPods, PoolSpec, PortList, RequestedAddress, ServiceController,
+    ServiceSettings, WorkloadScaler, service_type,
 };
 use operator_kubernetes::Client;
 use operator_objects::spec::XBackend;
@@ -32,6 +32,9 @@ pub struct GatewayServices {
     workloads: WorkloadScaler,
     backend_services: BackendServices,
     class_finalizers: Option<ClassFinalizers>,
+    port_list: Option<PortList>,
+    /// Whether this leader has published every Gateway.
+    is_complete: bool,
     pool: watch::Receiver<Option<PoolSpec>>,
     /// Settings of Services, which a Gateway can override.
     settings: ServiceSettings,
@@ -72,6 +75,8 @@ impl GatewayServices {
             pool_controller,
             workloads,
             class_finalizers,
+            port_list: None,
+            is_complete: false,
             settings: ServiceSettings::default(),
             observed: BTreeMap::new(),
             confirmations: BTreeMap::new(),
@@ -82,9 +87,16 @@ impl GatewayServices {
         }
     }
 
+    /// Also keeps the target ports of the Gateways in this list.
+    pub fn with_port_list(self, port_list: Option<PortList>) -> Self {
+        Self { port_list, ..self }
+    }
+
     /// Metrics of the writes.
-    pub fn metrics(&self) -> Arc<dyn Source> {
-        self.service_controller.metrics()
+    pub fn metrics(&self) -> Vec<Arc<dyn Source>> {
+        let mut sources = vec![self.service_controller.metrics()];
+        sources.extend(self.port_list.as_ref().map(PortList::metrics));
+        sources
     }
 
     /// The tenant of each namespace, for writers that let tenants take turns.
@@ -188,12 +200,17 @@ impl GatewayServices {
         if let Some(finalizers) = &self.class_finalizers {
             finalizers.lead(client.clone());
         }
+        self.is_complete = false;
+        if let Some(list) = &self.port_list {
+            list.lead(client.clone());
+        }
         self.workloads.lead(client);
     }
 
     /// Every Gateway was published: Services without a Gateway can be deleted.
     pub(crate) fn complete(&mut self) {
         self.must_delete_unowned = true;
+        self.is_complete = true;
         self.delete_unowned();
     }
 
@@ -206,7 +223,7 @@ impl GatewayServices {
 
     /// Publishes the desired Services that changed.
     pub(crate) fn publish(&mut self, planner: &Planner, committed: &RoutingSnapshot) {
-        let mut is_changed = false;
+        let (mut is_changed, mut has_new_ports) = (false, false);
         for gateway in std::mem::take(&mut self.stale) {
             self.unread.remove(&gateway);
             // Its object cannot be read, but its committed entries are served: its Service stays as it is.
@@ -255,11 +272,15 @@ impl GatewayServices {
                 continue;
             }
             is_changed |= published.is_none_or(|published| published.shards != desired.shards);
+            has_new_ports |= published.is_none_or(|published| published.ports != desired.ports);
             self.published.insert(gateway, desired.clone());
             self.service_controller.set(desired);
         }
         if is_changed {
             self.publish_usage(planner);
+        }
+        if has_new_ports {
+            self.publish_ports(planner);
         }
         self.delete_unowned();
     }
@@ -271,6 +292,21 @@ impl GatewayServices {
         let gateways = planner.translation().gateways().count();
         self.pool_controller
             .set_gateways(u32::try_from(gateways).unwrap_or(u32::MAX));
+    }
+
+    /// Reports the target ports of all Gateways. Cost: O(Gateways).
+    pub(crate) fn publish_ports(&self, planner: &Planner) {
+        let Some(list) = &self.port_list else {
+            return;
+        };
+        let allocator = planner.allocator();
+        let gateways = allocator.gateways();
+        let bindings = gateways.filter_map(|gateway| allocator.bindings(gateway));
+        let ports = bindings.flatten().map(|(port, binding)| PortKey {
+            port: binding.target_port,
+            transport: port.transport,
+        });
+        list.set(ports.collect(), self.is_complete);
     }
 
     /// Reports which of our classes have Gateways. Cost: O(Gateways).

@@ -95,6 +95,7 @@ impl Pipeline {
         if let Some(services) = &self.services {
             services.publish_usage(&self.planner);
             services.publish_classes(&self.planner);
+            services.publish_ports(&self.planner);
             // Endpoints that were written before the move began to wait for them.
             let now = self.started.elapsed();
             for gateway in self.planner.waiting_for_endpoints() {

@@ -42,7 +42,7 @@ func TestGatekeeper(t *testing.T) {
 	objects := append(installedObjects(t, snippet(t, "policy-values")), apiServer...)
 	expect(t, "violations with the snippets", "", violations(objects))
 	result(t, "%d of %d policies pass with the defaults. A Gateway's Service is a LoadBalancer without a selector, "+
-		"the operator's Services share a selector, and pods have no CPU limit. "+
+		"and pods have no CPU limit. "+
 		"With the snippets of the guide, all pass.", len(constraints)-3, len(constraints))
 }
 

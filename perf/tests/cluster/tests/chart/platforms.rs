@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 
 use super::{KUBERNETES, chart, documents, helm, rendered, run, stderr};
 
+const PORT_LIST: &str = "shardway-shard-ports";
+
 #[test]
 fn on_openshift_no_pod_has_a_fixed_user() {
     let Some(helm) = helm() else { return };
@@ -109,13 +111,92 @@ fn ingress_allows_the_ambient_mesh_and_extra_rules() {
     let rule = json!({"ports": [{"port": 4191}]});
     let values = format!("--set-json=networkPolicy.extraIngress=[{rule}]");
     let all = objects(&helm, &[&values]);
-    assert_eq!(of_kind(&all, "NetworkPolicy").count(), 2);
-    for policy in of_kind(&all, "NetworkPolicy") {
+    // The operator writes the rules of the third one.
+    let policies =
+        of_kind(&all, "NetworkPolicy").filter(|policy| policy["metadata"]["name"] != PORT_LIST);
+    let policies: Vec<_> = policies.collect();
+    assert_eq!(policies.len(), 2);
+    for policy in policies {
         let rules = policy["spec"]["ingress"].as_array().unwrap();
         assert_eq!(rules.last(), Some(&rule));
         let mut between_pods = rules.iter().filter(|rule| allows(rule, 7000)).peekable();
         assert!(between_pods.peek().is_some());
         assert!(between_pods.all(|rule| allows(rule, 15008)));
+    }
+}
+
+#[test]
+fn the_operator_may_write_only_the_list_of_ports_and_only_if_it_exists() {
+    let Some(helm) = helm() else { return };
+    let amazon = "--api-versions=networking.k8s.aws/v1alpha1";
+    for (arguments, has_list) in [
+        (vec![], true),
+        (vec!["--set=networkPolicy.listPorts=null"], true),
+        (vec![amazon], false),
+        (vec![amazon, "--set=networkPolicy.listPorts=true"], true),
+        (vec!["--set=networkPolicy.listPorts=false"], false),
+        (vec!["--set=networkPolicy.enabled=false"], false),
+    ] {
+        let all = objects(&helm, &arguments);
+        let list = all
+            .iter()
+            .find(|object| object["metadata"]["name"] == PORT_LIST);
+        let rules = all
+            .iter()
+            .filter_map(|role| role["rules"].as_array())
+            .flatten();
+        let rules: Vec<_> = rules
+            .filter(|rule| rule["resources"][0] == "networkpolicies")
+            .collect();
+        let variables = pod(&all, "StatefulSet")["spec"]["containers"][0]["env"].to_string();
+        let found = [
+            list.is_some(),
+            !rules.is_empty(),
+            variables.contains(PORT_LIST),
+        ];
+        assert_eq!(found, [has_list; 3], "{arguments:?}");
+        assert!(list.is_none_or(|list| list["spec"].get("ingress").is_none()));
+        assert!(
+            rules
+                .iter()
+                .all(|rule| rule["resourceNames"] == json!([PORT_LIST]))
+        );
+    }
+}
+
+#[test]
+fn each_service_has_its_own_selector_and_finds_the_pods_of_earlier_releases() {
+    let Some(helm) = helm() else { return };
+    let all = objects(&helm, &[]);
+    let released = json!({
+        "app.kubernetes.io/name": "shardway", "app.kubernetes.io/component": "operator",
+        "app.kubernetes.io/instance": "shardway", "app.kubernetes.io/part-of": "shardway",
+    });
+    assert_eq!(pod(&all, "StatefulSet")["metadata"]["labels"], released);
+    let mut seen = Vec::new();
+    for service in of_kind(&all, "Service") {
+        let selector = service["spec"]["selector"].as_object().unwrap();
+        assert!(
+            selector
+                .iter()
+                .all(|(label, value)| released[label] == *value)
+        );
+        assert_eq!(selector["app.kubernetes.io/component"], "operator");
+        assert!(!seen.contains(&selector), "{selector:?}");
+        seen.push(selector);
+    }
+    assert_eq!(seen.len(), 3);
+}
+
+#[test]
+fn all_pods_select_linux() {
+    let Some(helm) = helm() else { return };
+    let values = "--set=crds.keep=false,console.enabled=true,operator.nodeSelector.edge=a";
+    let all = objects(&helm, &[values]);
+    for kind in ["StatefulSet", "Job", "Deployment"] {
+        let selector = &pod(&all, kind)["spec"]["nodeSelector"];
+        assert_eq!(selector["kubernetes.io/os"], "linux", "{kind}");
+        assert_eq!(selector["edge"] == "a", kind != "Deployment", "{kind}");
     }
 }
 

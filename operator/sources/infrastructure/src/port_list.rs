@@ -1,0 +1,262 @@
+//! Lists the target ports of all Gateways in a NetworkPolicy, for network plugins that ignore the
+//! port ranges of the chart's policy (`operator/design/0006-services-without-selectors.md`).
+//!
+//! The chart creates the policy without rules. The operator may only read and patch it, so it never
+//! isolates the shards of an installation that has no NetworkPolicies.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use api::condition::Reason;
+use api::{PortKey, Transport};
+use api_telemetry::metrics::{Sink, Source};
+use api_telemetry::names;
+use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::api::networking::v1::{
+    NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPort,
+};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::api::{Patch, PatchParams};
+use kube::runtime::events::{Event, EventType, Recorder};
+use kube::{Api, Client, Resource};
+use serde_json::json;
+use tokio::sync::watch;
+
+use crate::requests::{FIELD_MANAGER, Failure, with_timeout};
+use crate::tasks::Tasks;
+
+/// Maximum length of the list. Cilium has room for about 16,000 rules for each pod.
+const PORTS_MAX: usize = 4000;
+/// Shortest time between two writes. Each one makes the network plugin compile the rules again.
+const PAUSE: Duration = Duration::from_secs(1);
+/// Interval at which a failed write is repeated, and the changes of other clients are corrected.
+const INTERVAL: Duration = Duration::from_secs(30);
+/// Characters of a failure in an Event, whose note has at most 1,024 bytes.
+const NOTE_CHARS_MAX: usize = 250;
+
+/// A handle of the task that writes the list. The task stops when the handle is dropped.
+pub struct PortList {
+    inputs: watch::Sender<Inputs>,
+    unlisted: Arc<Unlisted>,
+    _tasks: Tasks,
+}
+
+#[derive(Default, Clone)]
+struct Inputs {
+    /// Set while this replica leads.
+    client: Option<Client>,
+    ports: BTreeSet<PortKey>,
+    /// Whether the leader knows all Gateways.
+    is_complete: bool,
+}
+
+/// The number of ports that the policy lacks.
+#[derive(Default)]
+struct Unlisted(AtomicUsize);
+
+impl PortList {
+    /// Starts the task for the NetworkPolicy `name`. It writes nothing before [`PortList::lead`].
+    pub fn start(namespace: &str, name: &str) -> Self {
+        let (inputs, receiver) = watch::channel(Inputs::default());
+        let unlisted = Arc::new(Unlisted::default());
+        let writer = Writer {
+            namespace: namespace.into(),
+            name: name.into(),
+            unlisted: Arc::clone(&unlisted),
+            listed: BTreeSet::new(),
+        };
+        let mut tasks = Tasks::default();
+        tasks.spawn("port list", writer.run(receiver));
+        Self {
+            inputs,
+            unlisted,
+            _tasks: tasks,
+        }
+    }
+
+    /// Sets the client of a leader's term, or stops to write. Forgets the ports.
+    pub fn lead(&self, client: Option<Client>) {
+        self.inputs.send_replace(Inputs {
+            client,
+            ..Inputs::default()
+        });
+    }
+
+    /// Sets the target ports of the known Gateways. No port is removed unless `is_complete`.
+    pub fn set(&self, ports: BTreeSet<PortKey>, is_complete: bool) {
+        self.inputs.send_if_modified(|inputs| {
+            let is_changed = inputs.ports != ports || inputs.is_complete != is_complete;
+            (inputs.ports, inputs.is_complete) = (ports, is_complete);
+            is_changed
+        });
+    }
+
+    /// The metric of the ports that the policy lacks.
+    pub fn metrics(&self) -> Arc<dyn Source> {
+        self.unlisted.clone()
+    }
+}
+
+impl Source for Unlisted {
+    fn collect(&self, sink: &mut dyn Sink) {
+        let count = self.0.load(Ordering::Relaxed);
+        sink.gauge(names::TARGET_PORTS_UNLISTED, &[], count as f64);
+    }
+}
+
+struct Writer {
+    namespace: String,
+    name: String,
+    unlisted: Arc<Unlisted>,
+    /// The ports in the policy at its last read or write.
+    listed: BTreeSet<PortKey>,
+}
+
+impl Writer {
+    async fn run(mut self, mut inputs: watch::Receiver<Inputs>) {
+        while let Ok(Ok(())) | Err(_) = tokio::time::timeout(INTERVAL, inputs.changed()).await {
+            let Inputs {
+                client,
+                ports,
+                is_complete,
+            } = inputs.borrow_and_update().clone();
+            let Some(client) = client else {
+                self.unlisted.0.store(0, Ordering::Relaxed);
+                continue;
+            };
+            let result = Box::pin(self.write(&client, &ports, is_complete)).await;
+            let unlisted = ports.difference(&self.listed).count();
+            self.unlisted.0.store(unlisted, Ordering::Relaxed);
+            if let Err(failure) = result {
+                Box::pin(self.report(client, &failure.error)).await;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    async fn write(
+        &mut self,
+        client: &Client,
+        ports: &BTreeSet<PortKey>,
+        is_complete: bool,
+    ) -> Result<(), Failure> {
+        let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), &self.namespace);
+        let policy = with_timeout(api.get(&self.name)).await?;
+        let current = policy.spec.and_then(|spec| spec.ingress);
+        self.listed = current.iter().flatten().flat_map(ports_of).collect();
+        let selected = select(ports, &self.listed, is_complete);
+        let desired = rules(&selected);
+        if desired != current {
+            let params = PatchParams {
+                field_manager: Some(FIELD_MANAGER.into()),
+                ..PatchParams::default()
+            };
+            // Unlike an apply, a merge does not create the policy.
+            let patch = Patch::Merge(json!({"spec": {"ingress": desired}}));
+            with_timeout(api.patch(&self.name, &params, &patch)).await?;
+            self.listed = selected;
+        }
+        Ok(())
+    }
+
+    async fn report(&self, client: Client, error: &str) {
+        tracing::warn!(
+            policy = self.name,
+            error,
+            "cannot list the target ports in a NetworkPolicy; retrying"
+        );
+        let policy = ObjectReference {
+            api_version: Some(NetworkPolicy::api_version(&()).into()),
+            kind: Some(NetworkPolicy::kind(&()).into()),
+            namespace: Some(self.namespace.clone()),
+            name: Some(self.name.clone()),
+            ..ObjectReference::default()
+        };
+        let event = Event {
+            type_: EventType::Warning,
+            reason: Reason::WriteFailed.to_string(),
+            note: Some(error.chars().take(NOTE_CHARS_MAX).collect()),
+            action: "ListPorts".into(),
+            secondary: None,
+        };
+        let recorder = Recorder::new(client, FIELD_MANAGER.into());
+        if let Err(failure) = with_timeout(recorder.publish(&event, &policy)).await {
+            tracing::debug!(error = failure.error, "cannot write a Kubernetes Event");
+        }
+    }
+}
+
+/// Chooses at most [`PORTS_MAX`] ports. A new Gateway never displaces one that is `listed`.
+fn select(
+    ports: &BTreeSet<PortKey>,
+    listed: &BTreeSet<PortKey>,
+    is_complete: bool,
+) -> BTreeSet<PortKey> {
+    let kept = listed
+        .iter()
+        .filter(|port| !is_complete || ports.contains(port));
+    let by_age = kept.chain(ports.difference(listed));
+    by_age.take(PORTS_MAX).copied().collect()
+}
+
+/// The rules that open exactly these ports. A rule without ports would open all of them.
+fn rules(ports: &BTreeSet<PortKey>) -> Option<Vec<NetworkPolicyIngressRule>> {
+    let entries = ports.iter().map(|key| NetworkPolicyPort {
+        port: Some(IntOrString::Int(key.port.into())),
+        protocol: Some(key.transport.as_str().into()),
+        end_port: None,
+    });
+    (!ports.is_empty()).then(|| {
+        vec![NetworkPolicyIngressRule {
+            from: None,
+            ports: Some(entries.collect()),
+        }]
+    })
+}
+
+fn ports_of(rule: &NetworkPolicyIngressRule) -> impl Iterator<Item = PortKey> {
+    rule.ports.iter().flatten().filter_map(|entry| {
+        let Some(IntOrString::Int(number)) = entry.port else {
+            return None;
+        };
+        let transport = [Transport::Tcp, Transport::Udp]
+            .into_iter()
+            .find(|transport| entry.protocol.as_deref() == Some(transport.as_str()))?;
+        let port = number.try_into().ok()?;
+        Some(PortKey { port, transport })
+    })
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rules_open_only_the_ports_of_gateways() {
+        assert_eq!(rules(&BTreeSet::new()), None);
+        let ports = BTreeSet::from([PortKey::tcp(2500), PortKey::udp(9000)]);
+        let written = rules(&ports).unwrap();
+        let entries = json!([{"port": 2500, "protocol": "TCP"}, {"port": 9000, "protocol": "UDP"}]);
+        assert_eq!(json!(written), json!([{"ports": entries}]));
+        assert_eq!(ports_of(&written[0]).collect::<BTreeSet<_>>(), ports);
+    }
+
+    #[test]
+    fn a_full_list_keeps_its_ports_until_one_is_free() {
+        let listed: BTreeSet<_> = (10_000..).take(PORTS_MAX).map(PortKey::tcp).collect();
+        let mut ports = listed.clone();
+        ports.insert(PortKey::tcp(2000));
+        assert_eq!(select(&ports, &listed, true), listed);
+        ports.remove(&PortKey::tcp(10_000));
+        assert_eq!(select(&ports, &listed, true), ports);
+    }
+
+    #[test]
+    fn a_leader_that_does_not_know_all_gateways_only_adds_ports() {
+        let [ports, listed] = [2000, 3000].map(|port| BTreeSet::from([PortKey::tcp(port)]));
+        assert_eq!(select(&ports, &listed, false), &ports | &listed);
+    }
+}
