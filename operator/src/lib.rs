@@ -7,6 +7,7 @@ mod condition_metrics;
 mod config;
 mod crds;
 mod deprecated;
+pub mod dry_run;
 mod own_thread;
 mod owner_refs;
 mod parallel;

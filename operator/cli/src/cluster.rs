@@ -20,6 +20,8 @@ pub(crate) use self::pods::{OPERATOR_PODS, Pods, SHARD_PODS};
 
 /// Time to connect to the API server.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// The API server ends a request after 60 s. Admission can need most of that time.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(65);
 
 #[derive(Clone)]
 pub(crate) struct Cluster {
@@ -132,6 +134,24 @@ impl Cluster {
             }
             answer => Ok(answer?),
         }
+    }
+
+    /// Sends any request, and returns the status and the body of each response. A body that is not
+    /// JSON is null.
+    pub(crate) async fn exchange(
+        &self,
+        request: http::Request<Vec<u8>>,
+    ) -> anyhow::Result<(http::StatusCode, Value)> {
+        let exchange = async {
+            let (head, body) = self
+                .client
+                .send(request.map(Into::into))
+                .await?
+                .into_parts();
+            let body = serde_json::from_slice(&body.collect_bytes().await?);
+            Ok((head.status, body.unwrap_or_default()))
+        };
+        tokio::time::timeout(REQUEST_TIMEOUT, exchange).await?
     }
 
     pub(crate) fn lists(&self) -> Lists {

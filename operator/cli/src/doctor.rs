@@ -1,15 +1,18 @@
 //! `doctor`: checks a cluster before and after the installation, and names each fix. It changes nothing.
 //!
 //! ```text
-//!   API server, addresses of Gateways -> Facts -> checks (pure) -> findings
+//!   API server -> Facts -> checks (pure) ------------------------> findings
+//!                   `----> dry runs, connections to Gateways --'
 //! ```
 
 mod addresses;
+mod dry_runs;
 mod facts;
 mod installation;
 mod load_balancer;
 mod platform;
 mod rights;
+mod target_ports;
 #[cfg(test)]
 mod tests;
 mod upgrade;
@@ -66,6 +69,10 @@ impl Check {
         self.finding(Level::Skipped, reason.into(), None)
     }
 
+    fn not_tried(self, reason: &str) -> Finding {
+        self.skipped(&format!("not tried: {reason}"))
+    }
+
     fn warning(self, message: impl Into<String>, fix: impl Into<String>) -> Finding {
         self.finding(Level::Warning, message.into(), Some(fix.into()))
     }
@@ -80,7 +87,12 @@ pub(crate) async fn doctor(cluster: &Cluster, output: Output) -> anyhow::Result<
     let facts = Box::pin(Facts::read(cluster)).await?;
     let mut findings = examine(&facts);
     findings.push(Box::pin(rights::check(cluster, &facts)).await);
-    findings.extend(addresses::check(&facts).await);
+    let (dry_runs, target_ports, addresses) = tokio::join!(
+        Box::pin(dry_runs::check(cluster, &facts)),
+        Box::pin(target_ports::check(cluster, &facts)),
+        addresses::check(&facts),
+    );
+    findings.extend([dry_runs, target_ports, addresses].into_iter().flatten());
     let errors = findings
         .iter()
         .filter(|of| of.level == Level::Error)
@@ -101,6 +113,7 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         platform::crds,
         platform::storage,
         platform::nodes,
+        platform::architectures,
         load_balancer::check,
         installation::pods,
         installation::spread,

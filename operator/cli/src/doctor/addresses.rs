@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::facts::Facts;
-use super::{Check, Finding};
+use super::{Check, Finding, Level};
 use crate::objects::{is_true, list, text};
 
 const CHECK: Check = Check("address");
@@ -44,6 +44,11 @@ pub(super) async fn check(facts: &Facts) -> Vec<Finding> {
         _ => {}
     }
     findings
+}
+
+/// Whether the address of a Gateway answers this machine.
+pub(super) async fn answers(gateway: &Value) -> bool {
+    of_gateway(gateway).await.level == Level::Ok
 }
 
 async fn of_gateway(gateway: &Value) -> Finding {

@@ -133,6 +133,15 @@ async fn ensure_none_elsewhere(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 impl Installation {
+    /// The names of the classes whose Gateways have Services. The others use a shared address.
+    pub(super) fn classes_with_services(&self) -> Vec<String> {
+        let classes = self.classes.iter().flatten();
+        classes
+            .filter(|class| class["spec"]["parametersRef"]["kind"] != Kind::Gateway.name())
+            .map(|class| text(&class["metadata"]["name"]))
+            .collect()
+    }
+
     async fn read(cluster: &Cluster, operators: Vec<Value>) -> anyhow::Result<Self> {
         let namespace = text(&operators[0]["metadata"]["namespace"]);
         anyhow::ensure!(
@@ -269,7 +278,7 @@ fn joined(lists: Vec<Listed>) -> Listed {
     Ok(lists.into_iter().collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-async fn items(cluster: &Cluster, path: &str, selector: Option<(&str, &str)>) -> Listed {
+pub(super) async fn items(cluster: &Cluster, path: &str, selector: Option<(&str, &str)>) -> Listed {
     let (mut all, mut next) = (Vec::new(), String::new());
     for _ in 0..PAGES_MAX {
         let query = [("limit", PAGE_ITEMS), ("continue", &next)];

@@ -8,7 +8,7 @@ use operator_translate::is_tested_version;
 use serde_json::Value;
 
 use super::facts::{Facts, gateway_api_kinds};
-use super::{Check, Finding};
+use super::{Check, Finding, Level};
 use crate::objects::{list, text};
 
 /// The oldest minor version of Kubernetes 1.
@@ -39,6 +39,7 @@ pub(super) fn crds(facts: &Facts) -> Vec<Finding> {
         Ok(crds) => crds,
         Err(reason) => return vec![check.skipped(reason)],
     };
+    let fix = crds_fix(crds);
     let (mut findings, mut missing) = (Vec::new(), Vec::new());
     for info in gateway_api_kinds() {
         let Some(crd) = crds
@@ -59,7 +60,7 @@ pub(super) fn crds(facts: &Facts) -> Vec<Finding> {
                 "{} has no version {}, so Shardway ignores these objects{harm}",
                 info.kind, info.versions[0]
             );
-            findings.push(check.warning(message, INSTALL_CRDS));
+            findings.push(check.warning(message, &fix));
         }
     }
     let version = |crd: &Value| {
@@ -70,7 +71,7 @@ pub(super) fn crds(facts: &Facts) -> Vec<Finding> {
     findings.push(if !missing.is_empty() {
         check.error(
             format!("the CRDs of {} are missing", missing.join(", ")),
-            INSTALL_CRDS,
+            fix,
         )
     } else if versions.iter().all(|version| is_tested_version(version)) {
         check.ok(listed)
@@ -79,10 +80,36 @@ pub(super) fn crds(facts: &Facts) -> Vec<Finding> {
             format!(
                 "the CRDs have the versions {listed}, and Shardway is not tested with all of them"
             ),
-            INSTALL_CRDS,
+            fix,
         )
     });
     findings
+}
+
+/// A platform or a tool that has installed the CRDs would revert or refuse other ones.
+fn crds_fix(crds: &[Value]) -> String {
+    match crds.iter().find_map(manager) {
+        Some(manager) => format!(
+            "{manager} manages these CRDs, so update them through it or your platform; see docs/reference/installation.md#managed-crds"
+        ),
+        None => INSTALL_CRDS.into(),
+    }
+}
+
+/// What has installed an object, unless it was a user with kubectl.
+fn manager(object: &Value) -> Option<&str> {
+    let metadata = &object["metadata"];
+    // It runs kubectl, so the field managers do not show it.
+    if metadata["labels"]
+        .get("addonmanager.kubernetes.io/mode")
+        .is_some()
+    {
+        return Some("the add-on manager of the cluster");
+    }
+    list(&metadata["managedFields"])
+        .filter(|entry| entry["fieldsV1"]["f:spec"].get("f:versions").is_some())
+        .filter_map(|entry| entry["manager"].as_str())
+        .find(|manager| !manager.starts_with("kubectl"))
 }
 
 pub(super) fn storage(facts: &Facts) -> Vec<Finding> {
@@ -128,10 +155,12 @@ pub(super) fn storage(facts: &Facts) -> Vec<Finding> {
     }]
 }
 
-/// The nodes that accept ordinary pods.
+/// The nodes that accept ordinary pods for Linux.
 pub(super) fn usable(nodes: &[Value]) -> impl Iterator<Item = &Value> + Clone {
     nodes.iter().filter(|node| {
-        list(&node["spec"]["taints"]).all(|taint| taint["effect"] == "PreferNoSchedule")
+        let system = node["metadata"]["labels"]["kubernetes.io/os"].as_str();
+        system.is_none_or(|system| system == "linux")
+            && list(&node["spec"]["taints"]).all(|taint| taint["effect"] == "PreferNoSchedule")
     })
 }
 
@@ -155,4 +184,21 @@ pub(super) fn nodes(facts: &Facts) -> Vec<Finding> {
         ),
         false => check.ok(message),
     }]
+}
+
+/// The API server does not know for which architectures an image exists.
+pub(super) fn architectures(facts: &Facts) -> Vec<Finding> {
+    let nodes = usable(facts.nodes.as_deref().unwrap_or_default());
+    let found: BTreeSet<&str> = nodes
+        .filter_map(|node| node["metadata"]["labels"]["kubernetes.io/arch"].as_str())
+        .collect();
+    if found.len() < 2 {
+        return Vec::new();
+    }
+    let found: Vec<&str> = found.into_iter().collect();
+    vec![Check("nodes").finding(
+        Level::Note,
+        format!("they have the architectures {}, and pods can run on each", found.join(", ")),
+        Some("copy the images with `skopeo copy --all`, or set kubernetes.io/arch in operator.nodeSelector, pool.nodeSelector and console.nodeSelector".into()),
+    )]
 }

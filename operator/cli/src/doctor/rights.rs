@@ -42,11 +42,14 @@ const IN_WATCHED_NAMESPACES: &[Right] = &[
     ["patch", GATEWAY_API, "httproutes/status"],
     ["watch", GATEWAY_API, "referencegrants"],
     ["watch", "", "secrets"],
+    ["create", "", "services"],
     ["patch", "", "services"],
+    ["create", "discovery.k8s.io", "endpointslices"],
     ["patch", "discovery.k8s.io", "endpointslices"],
 ];
 const IN_OWN_NAMESPACE: &[Right] = &[
     ["patch", api::POOL_GROUP, "shardpools/status"],
+    ["create", "apps", "statefulsets"],
     ["patch", "apps", "statefulsets"],
     ["patch", "", "pods"],
     ["delete", "", "pods"],

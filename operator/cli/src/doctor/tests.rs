@@ -46,7 +46,7 @@ fn healthy() -> Facts {
             shards: Ok(["a", "b"].map(pod).into()),
             shard_dumps: Ok(vec![dump(0, 16_384), dump(1, 500_000)]),
             pool: Ok(
-                json!({"spec": {"loadBalancerDelaySeconds": 40, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
+                json!({"spec": {"loadBalancerDelaySeconds": 220, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
             ),
             claims: Ok(vec![json!({"status": {"phase": "Bound"}})]),
             classes: Ok(vec![json!({})]),
@@ -85,6 +85,15 @@ fn has_unknown_controller_without_delay(facts: &mut Facts) {
     installed(facts).pool = Ok(json!({}));
 }
 
+fn old_crds(facts: &mut Facts, mut metadata: Value) {
+    metadata["annotations"] = json!({"gateway.networking.k8s.io/bundle-version": "v1.2.1"});
+    crd(facts, Kind::Gateway)["metadata"] = metadata;
+}
+
+fn label(facts: &mut Facts, node: usize, name: &str, value: &str) {
+    facts.nodes.as_mut().unwrap()[node]["metadata"]["labels"][name] = json!(value);
+}
+
 type Mistake = (fn(&mut Facts), &'static str);
 
 #[rustfmt::skip] // a table
@@ -98,7 +107,7 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).shards = Ok(["a", "a"].map(pod).into()), "2 of 2 shards are in node a"),
     (|of| installed(of).operators = ["a", "c", "c"].map(pod).into(), "2 of 3 operators are in node c"),
     (|of| installed(of).operators[0]["status"] = Value::Null, "error   installation: pod p is not ready"),
-    (|of| installed(of).pool.as_mut().unwrap()["spec"]["loadBalancerDelaySeconds"] = Value::Null, "fix: set pool.loadBalancerDelaySeconds=40"),
+    (|of| installed(of).pool.as_mut().unwrap()["spec"]["loadBalancerDelaySeconds"] = Value::Null, "fix: set pool.loadBalancerDelaySeconds=220"),
     (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"]["annotations"] = json!({}), "the Services get none"),
     (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"] = json!({}), "internal by default"),
     (|of| of.controllers.as_mut().unwrap()[0]["spec"]["containers"][0]["image"] = json!("lbc:v2.13.4"), "does not read EndpointSlices"),
@@ -117,6 +126,11 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).shard_dumps = Ok(vec![dump(0, 9_000), dump(1, 6_988)]), "warning upgrade: the limit of open files lets shard-1 accept 6988 of 16384"),
     (|of| installed(of).shard_dumps = Ok(vec![json!({"shard": 0, "version": "0.1.0"})]), "note    upgrade: since 0.2.0, shardway revisions"),
     (|of| installed(of).shard_dumps = Err("no portforward".into()), "skipped upgrade: no portforward"),
+    (|of| old_crds(of, json!({})), "fix: kubectl apply"),
+    (|of| old_crds(of, json!({"labels": {"addonmanager.kubernetes.io/mode": "Reconcile"}})), "fix: the add-on manager of the cluster manages"),
+    (|of| old_crds(of, json!({"managedFields": [{"manager": "ingress-operator", "fieldsV1": {"f:spec": {"f:versions": {}}}}]})), "fix: ingress-operator manages"),
+    (|of| label(of, 0, "kubernetes.io/os", "windows"), "warning nodes: 2 accept pods"),
+    (|of| { label(of, 0, "kubernetes.io/arch", "arm64"); label(of, 1, "kubernetes.io/arch", "amd64"); }, "note    nodes: they have the architectures amd64, arm64"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 
@@ -160,5 +174,62 @@ fn only_shards_with_fewer_workers_than_before_get_a_warning() {
             Vec::from_iter(levels.filter(|level| *level != Level::Ok)),
             expected
         );
+    }
+}
+
+#[test]
+fn the_mode_follows_from_the_controller_and_all_its_settings() {
+    const DELAY: &str = "set pool.loadBalancerDelaySeconds=220";
+    const NODE_PORTS: &str = "remove pool.service.allocateNodePorts";
+    let node = |provider: &str, labels| json!({"metadata": {"labels": labels}, "spec": {"providerID": provider}});
+    let aws = node("aws:///a/i-1", json!({}));
+    let auto = node(
+        "aws:///a/i-1",
+        json!({"eks.amazonaws.com/compute-type": "auto"}),
+    );
+    let k3s = node("k3s://a", json!({}));
+    let controller = |arguments: Value| {
+        vec![json!({
+            "metadata": {"labels": {"app.kubernetes.io/name": "aws-load-balancer-controller"}},
+            "spec": {"containers": [{"image": "lbc:v2.14.0", "args": arguments}]},
+        })]
+    };
+    let annotated = |name: &str, value: &str| {
+        let name = format!("service.beta.kubernetes.io/aws-load-balancer-{name}");
+        json!({"annotations": {name: value}})
+    };
+    let scheme = "--default-load-balancer-scheme=internal";
+    let local = json!({"externalTrafficPolicy": "Local"});
+    let shared = json!({"externalTrafficPolicy": "Local", "annotations": {"metallb.io/allow-shared-ip": "a"}});
+    #[rustfmt::skip] // a table
+    let cases: [(&Value, Vec<Value>, Value, &[&str]); 13] = [
+        (&aws, vec![], json!({}), &[NODE_PORTS]),
+        (&auto, vec![], json!({}), &[DELAY]),
+        (&auto, vec![], annotated("nlb-target-type", "instance"), &[NODE_PORTS]),
+        (&aws, vec![], json!({"loadBalancerClass": "eks.amazonaws.com/nlb"}), &[DELAY]),
+        (&auto, controller(json!([scheme])), json!({"loadBalancerClass": "service.k8s.aws/nlb"}), &[NODE_PORTS]),
+        (&aws, controller(json!([scheme])), annotated("type", "nlb-ip"), &[DELAY]),
+        (&aws, controller(json!([scheme, "--default-target-type=ip"])), json!({}), &[DELAY]),
+        (&aws, controller(json!(["--default-target-type", "ip", scheme])), json!({}), &[DELAY]),
+        (&aws, vec![], local.clone(), &["set pool.loadBalancerDelaySeconds=40", NODE_PORTS]),
+        (&aws, vec![], json!({"loadBalancerClass": "example.com/other"}), &["set pool.loadBalancerDelaySeconds to"]),
+        (&k3s, vec![], json!({}), &[]),
+        (&k3s, vec![], local, &[NODE_PORTS]),
+        (&k3s, vec![json!({})], shared, &["remove the annotation"]),
+    ];
+    for (node, controllers, mut service, expected) in cases {
+        service["allocateNodePorts"] = json!(false);
+        let mut facts = healthy();
+        (facts.nodes, facts.controllers) = (Ok(vec![node.clone()]), Ok(controllers));
+        installed(&mut facts).pool = Ok(json!({"spec": {"service": service}}));
+        let findings = super::load_balancer::check(&facts);
+        let fixes: Vec<_> = findings
+            .into_iter()
+            .filter_map(|finding| finding.fix)
+            .collect();
+        let mut pairs = fixes.iter().zip(expected);
+        let is_expected =
+            fixes.len() == expected.len() && pairs.all(|(fix, start)| fix.starts_with(start));
+        assert!(is_expected, "{node} {service}: {fixes:?}");
     }
 }

@@ -34,6 +34,7 @@ mod port_list;
 mod queue;
 mod requests;
 mod routability;
+pub mod samples;
 mod service;
 mod service_controller;
 mod shards;

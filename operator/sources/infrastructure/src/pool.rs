@@ -13,6 +13,7 @@ mod update_order;
 
 pub use controller::PoolController;
 pub use stateful_set::PodSettings;
+pub(crate) use stateful_set::shard_objects;
 pub use status::PoolSpec;
 
 #[cfg(test)]

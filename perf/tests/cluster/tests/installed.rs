@@ -16,6 +16,7 @@ mod scaling;
 mod tenants;
 mod trial;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -42,6 +43,7 @@ fn the_chart_serves_requests_and_uninstall_leaves_only_crds() {
         the_class_is_accepted(cluster);
         hostile::routes_never_reach_the_installation(cluster);
         an_upgrade_without_changes_replaces_no_pod(cluster, package);
+        a_policy_lists_exactly_the_target_ports(cluster);
         monitoring::all_pods_try_to_export(cluster);
         monitoring::a_tenant_reads_its_error_budget(cluster);
         monitoring::a_policy_gets_a_status_after_its_crd_is_installed(cluster, &package.root);
@@ -134,6 +136,7 @@ fn webhooks_policies_and_helm_4_do_not_disturb_an_installation() {
         |cluster, package| {
             the_quickstart_responds(cluster, package);
             doctor::the_addresses_of_gateways_answer(cluster, package);
+            doctor::refused_writes_are_named(cluster, package);
             admission::a_class_from_a_webhook_is_kept(cluster);
             admission::a_refused_status_delays_no_other(cluster);
             admission::a_removed_opaque_authority_is_not_trusted(cluster);
@@ -298,6 +301,33 @@ fn an_upgrade_without_changes_replaces_no_pod(cluster: &Cluster, package: &Packa
     assert!(before.len() >= 5, "{before:?}");
     install::upgrade(cluster, package, &[]).unwrap();
     assert_eq!(before, pods());
+}
+
+/// A network plugin that ignores `endPort` opens only these ports.
+fn a_policy_lists_exactly_the_target_ports(cluster: &Cluster) {
+    let entries = |ports: &Value, field: &str| {
+        let ports = ports.as_array().into_iter().flatten();
+        let entries = ports.map(|port| format!("{} {}", port["protocol"], port[field]));
+        entries.collect::<BTreeSet<_>>()
+    };
+    wait("the list of target ports", || {
+        let services = get(
+            cluster,
+            &["services", "-A", "-l", "shardway.dev/pool-namespace"],
+        );
+        let services = services["items"].as_array().into_iter().flatten();
+        let used: BTreeSet<_> = services
+            .flat_map(|service| entries(&service["spec"]["ports"], "targetPort"))
+            .collect();
+        let policy = get(
+            cluster,
+            &["networkpolicy", "shardway-shard-ports", "-n", NAMESPACE],
+        );
+        let listed = entries(&policy["spec"]["ingress"][0]["ports"], "port");
+        (!used.is_empty() && listed == used)
+            .then_some(())
+            .ok_or(format!("{listed:?} is not {used:?}"))
+    });
 }
 
 /// Remaining objects of the installation: all objects in its namespace, and cluster-scoped objects with its name.

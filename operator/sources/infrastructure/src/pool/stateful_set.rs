@@ -122,6 +122,16 @@ pub(crate) fn stateful_set(
     Ok(set)
 }
 
+/// Returns the objects of a pool that has `spec.shards` shards and no update in progress.
+pub(crate) fn shard_objects(
+    pool: &ShardPool,
+    settings: &PodSettings,
+) -> Result<(Service, StatefulSet), PoolError> {
+    let template = template(pool, settings);
+    let set = stateful_set(pool, &template, pool.spec.shards, Update::Proceed)?;
+    Ok((headless_service(pool)?, set))
+}
+
 /// Returns the headless Service, which gives each shard a DNS name.
 ///
 /// # Errors

@@ -27,9 +27,50 @@ pub(crate) fn the_addresses_of_gateways_answer(cluster: &Cluster, package: &Pack
         "3 claims are bound",
         "warning nodes: 1 ",
         "ok      rights",
+        "ok      dry run: accepted as the operator: EndpointSlice in team-a, team-b; Service in shardway-system, team-a, team-b; StatefulSet in shardway-system",
+        "ok      target port: Gateway team-a/web answers at default-shard-0:",
         "ok      address: Gateway team-a/web",
     ];
     expect(cluster, package, true, &texts);
+}
+
+const REFUSALS: &str = "
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: doctor, namespace: team-a}
+spec: {hard: {services.loadbalancers: 1}}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: doctor}
+spec:
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [UPDATE]}
+    - {apiGroups: [discovery.k8s.io], apiVersions: [v1], resources: [endpointslices], operations: [UPDATE]}
+  validations: [{expression: '!request.dryRun', message: not today}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: doctor}
+spec: {policyName: doctor, validationActions: [Deny]}
+";
+
+pub(crate) fn refused_writes_are_named(cluster: &Cluster, package: &Package) {
+    let run = |verb: &str| {
+        let mut kubectl = cluster.command("kubectl");
+        perf_cluster::run::filter(kubectl.args([verb, "-f", "-"]), REFUSALS.as_bytes()).unwrap();
+    };
+    run("apply");
+    let texts = [
+        "warning dry run: the Service of a new Gateway in namespace team-a is refused as the operator",
+        "exceeded quota: doctor",
+        "error   dry run: StatefulSet shardway-system/default-shard of the shards is refused as the operator",
+        "error   dry run: an update of EndpointSlice team-a/shardway-web-v4 is refused",
+        "not today",
+    ];
+    expect(cluster, package, false, &texts);
+    run("delete");
 }
 
 const DIFFERENT_FROM_0_1_0: &str = "
