@@ -4,7 +4,7 @@ use api_snapshot::config::{ClaimHeader, IssuerEndpoints, LoginOptions, NameValue
 use serde_json::json;
 
 use crate::authorization::{allow_claim, authorization};
-use crate::issuer::{CLIENT, Provider, now, parameters};
+use crate::issuer::{CLIENT, Provider, merged, now, parameters};
 use crate::logins::{Browser, oidc, site_with};
 use crate::site::{Site, on_gateway, strings};
 use crate::support::wait_for;
@@ -171,6 +171,80 @@ fn a_refresh_updates_the_claims_also_if_the_client_keeps_its_old_cookie() {
     assert_eq!(response.status(), 403);
     browser.store(&response);
     assert_ne!(browser.cookies.insert(name, old.clone()), Some(old));
+    assert_eq!(browser.send(&site, "/", &[]).status(), 403);
+}
+
+/// Waits until the tokens with a lifetime of 2 s have expired.
+fn wait_for_expiry() {
+    let end = now() + 2;
+    wait_for(|| (now() >= end).then_some(()));
+}
+
+#[test]
+fn a_refresh_without_an_id_token_takes_the_claims_from_user_info() {
+    // Whether the login has `refreshClaims`, the groups in UserInfo, and the status after the refresh.
+    let cases = [
+        (true, json!(["admins"]), 200),
+        (true, json!([]), 403),
+        (true, json!(null), 401),
+        (false, json!([]), 403),
+        (false, json!(null), 200),
+    ];
+    let sessions = cases.map(|(refreshes_claims, groups, expected)| {
+        let (provider, mut browser) = (Provider::start(), Browser::default());
+        let login = oidc(&provider, |login| {
+            login.options.refreshes_claims = refreshes_claims;
+            login.forwards_access_token = !refreshes_claims;
+        });
+        let rules = authorization(&[allow_claim("groups", "admins")], false);
+        let site = site_with([login, rules]);
+        provider.state().claims = json!({"groups": ["admins"]});
+        provider.state().tokens = json!({"expires_in": 2});
+        assert_eq!(browser.open(&site, &provider, "/").status(), 200);
+        provider.state().tokens = json!({"id_token": null});
+        let user = json!({"sub": "ann", "email": "ann@a.test"});
+        provider.state().user_info = merged(user, &json!({"groups": groups}));
+        (provider, site, browser, expected)
+    });
+    wait_for_expiry();
+    for (case, (_provider, site, browser, expected)) in sessions.into_iter().enumerate() {
+        assert_eq!(browser.send(&site, "/", &[]).status(), expected, "{case}");
+    }
+}
+
+#[test]
+fn a_refresh_that_cannot_show_a_denied_claim_ends_the_session() {
+    let (provider, mut browser) = (Provider::start(), Browser::default());
+    let mut deny = allow_claim("groups", "guests");
+    deny.allows = false;
+    let login = oidc(&provider, |login| login.options.refreshes_claims = true);
+    let site = site_with([login, authorization(&[deny], true)]);
+    provider.state().claims = json!({"groups": ["staff"]});
+    provider.state().user_info = json!({"sub": "ann", "email": "ann@a.test"});
+    provider.state().tokens = json!({"expires_in": 2});
+    assert_eq!(browser.open(&site, &provider, "/").status(), 200);
+    provider.state().tokens = json!({"id_token": null});
+    wait_for_expiry();
+    assert_eq!(browser.send(&site, "/", &[]).status(), 401);
+}
+
+#[test]
+fn only_a_login_that_forwards_the_access_token_needs_one() {
+    let tokens = json!({"access_token": null, "id_token_expires_in": "2"});
+    let (provider, mut browser) = (Provider::start(), Browser::default());
+    provider.state().tokens = tokens;
+    provider.state().claims = json!({"groups": ["admins"]});
+    let forwarding = site_with([oidc(&provider, |login| login.forwards_access_token = true)]);
+    let response = Browser::default().open(&forwarding, &provider, "/");
+    assert_eq!(response.status(), 503);
+
+    let login = oidc(&provider, |login| login.options.refreshes_claims = true);
+    let rules = authorization(&[allow_claim("groups", "admins")], false);
+    let site = site_with([login, rules]);
+    assert_eq!(browser.open(&site, &provider, "/").status(), 200);
+    provider.state().claims = json!({"groups": []});
+    provider.state().tokens = json!({"access_token": null});
+    wait_for_expiry();
     assert_eq!(browser.send(&site, "/", &[]).status(), 403);
 }
 

@@ -192,6 +192,12 @@ impl WantedClaims<'_> {
         names.any(|name| find(earlier, name).is_some() && find(all, name).is_none())
     }
 
+    /// Whether `all` lacks a claim of a namespace whose steps can admit too much without their claims.
+    pub fn lacks_denied(&self, all: &Value) -> bool {
+        let mut used = self.required.iter().chain(&self.optional);
+        used.any(|used| !used.denials.is_empty() && used.is_absent_in(all))
+    }
+
     /// Gives up the optional namespaces that use an absent claim. Call it if the issuer has not said whether the user has these claims.
     pub fn drop_unknown(&mut self, all: &Value) {
         self.optional.retain(|used| !used.is_absent_in(all));

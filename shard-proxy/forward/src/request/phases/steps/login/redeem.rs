@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::failure::IssuerError;
 use super::sealed::PendingLogin;
 use super::session::Session;
-use super::tokens::{json_of, kept, tokens_in};
+use super::tokens::{access_token_in, json_of, kept, tokens_in};
 use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::base::cause::Cause;
@@ -93,7 +93,7 @@ pub(super) async fn redeem(
         .logins
         .wanted_claims(login, &pending.start.claim_namespaces);
     match source
-        .add_user_info(tokens["access_token"].as_str(), &wanted, &mut claims)
+        .add_user_info(access_token_in(&tokens), &wanted, &mut claims)
         .await
     {
         Ok(()) => {}
@@ -114,7 +114,8 @@ pub(super) async fn redeem(
         tokens: None,
     };
     if login.spec.keeps_tokens() {
-        let tokens = tokens_in(&tokens).ok_or_else(|| fail("the response has no access token"))?;
+        let tokens = tokens_in(&tokens, &login.spec)
+            .ok_or_else(|| fail("the response has no access token"))?;
         session.set_tokens(Arc::new(kept(tokens, &login.spec)));
     }
     Ok(Redeemed::Session(session))

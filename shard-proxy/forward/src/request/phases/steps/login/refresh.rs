@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use http::header::{CACHE_CONTROL, SET_COOKIE};
-use serde_json::Value;
+use serde_json::{Value, json};
 use shard_proxy_table::step::{Identity, SessionClaims, WantedClaims};
 
 use super::failure::IssuerError;
 use super::redeem::request_tokens;
 use super::session::{Session, covers};
-use super::tokens::{kept, tokens_in};
+use super::tokens::{access_token_in, kept, text_in, tokens_in};
 use super::user::{Fault, UserSource};
 use super::{PreparedLogin, client};
 use crate::GatewayTable;
@@ -152,13 +152,17 @@ struct Refresh {
 }
 
 impl Refresh {
+    /// The claims after a refresh with this response. `None` if the old ones stay.
     async fn new_claims(
         &self,
         source: UserSource<'_>,
-        id_token: &str,
-        access_token: &str,
+        response: &Value,
         wanted: &WantedClaims<'_>,
-    ) -> Result<Value, Fault> {
+    ) -> Result<Option<Value>, Fault> {
+        let access_token = access_token_in(response);
+        let Some(id_token) = text_in(response, "id_token") else {
+            return self.user_info_alone(source, access_token, wanted).await;
+        };
         let mut all = source.id_token(id_token).await?;
         if all["sub"] != self.old_claims["sub"] {
             return Err(Fault::Invalid(
@@ -166,15 +170,36 @@ impl Refresh {
             ));
         }
         // A refreshed token need not repeat a claim. Only UserInfo or a new login shows whether the user still has it.
-        if source.discovery.userinfo_url.is_none() && wanted.lacks_any_of(&self.old_claims, &all) {
+        let has_user_info = source.discovery.userinfo_url.is_some() && access_token.is_some();
+        if !has_user_info && wanted.lacks_any_of(&self.old_claims, &all) {
             return Err(Fault::Invalid(
                 "a refreshed ID token lacks a claim, so its user logs in again",
             ));
         }
-        source
-            .add_user_info(Some(access_token), wanted, &mut all)
-            .await?;
-        Ok(all)
+        source.add_user_info(access_token, wanted, &mut all).await?;
+        Ok(Some(all))
+    }
+
+    /// The claims after a refresh without an ID token. A claim that UserInfo lacks is unknown, because
+    /// the issuer may put it only into ID tokens.
+    async fn user_info_alone(
+        &self,
+        source: UserSource<'_>,
+        access_token: Option<&str>,
+        wanted: &WantedClaims<'_>,
+    ) -> Result<Option<Value>, Fault> {
+        let mut all = json!({"sub": self.old_claims["sub"]});
+        source.add_user_info(access_token, wanted, &mut all).await?;
+        if !wanted.lacks_any_of(&self.old_claims, &all) && !wanted.lacks_denied(&all) {
+            Ok(Some(all))
+        } else if source.login.options.refreshes_claims {
+            Err(Fault::Invalid(
+                "a refresh has returned no ID token, and UserInfo does not have all claims, so its user logs in again",
+            ))
+        } else {
+            // `forwardAccessToken` alone does not ask for fresh claims at the price of a login.
+            Ok(None)
+        }
     }
 
     /// `None` if a later attempt can succeed.
@@ -192,7 +217,7 @@ impl Refresh {
             .await
             .inspect_err(|reason| report(reason))
             .ok()?;
-        let Some(mut tokens) = tokens_in(&response) else {
+        let Some(mut tokens) = tokens_in(&response, &login.spec) else {
             // Issuers use several errors for a refresh token that has ended. A new login resolves or reports each of them.
             if response["error"] != "invalid_grant" {
                 let error = IssuerError::of_response(&response, &[client.secret, &refresh_token]);
@@ -208,21 +233,18 @@ impl Refresh {
             client_id: client.id,
         };
         // The issuer may not accept the old refresh token again. So if the new claims are not available, the old ones stay.
-        let mut claims = None;
-        if let Some(token) = response["id_token"].as_str() {
-            let wanted = logins.wanted_claims(login, &self.namespaces);
-            match self
-                .new_claims(source, token, &tokens.access, &wanted)
-                .await
-            {
-                Ok(all) => claims = Some(wanted.select(&all)),
-                Err(Fault::Unavailable(reason)) => report(&reason),
-                Err(Fault::Invalid(reason)) => {
-                    report(reason);
-                    return Some(Refreshed::Refused);
-                }
+        let wanted = logins.wanted_claims(login, &self.namespaces);
+        let claims = match self.new_claims(source, &response, &wanted).await {
+            Ok(all) => all.map(|all| wanted.select(&all)),
+            Err(Fault::Unavailable(reason)) => {
+                report(&reason);
+                None
             }
-        }
+            Err(Fault::Invalid(reason)) => {
+                report(reason);
+                return Some(Refreshed::Refused);
+            }
+        };
         let tokens = kept(tokens, &login.spec);
         if tokens.bytes() > Tokens::BYTES_MAX
             || claims

@@ -37,22 +37,39 @@ pub(super) fn due_at(tokens: &Tokens, shard: ShardId) -> u64 {
     tokens.expires_at - (lifetime * early_thousandths).div_ceil(1000)
 }
 
-/// The tokens in a response of the token endpoint. `None` without an access token that a header can carry.
-pub(super) fn tokens_in(response: &Value) -> Option<Tokens> {
-    let text = |name: &str| response[name].as_str().filter(|text| !text.is_empty());
-    let access =
-        text("access_token").filter(|token| token.bytes().all(|byte| byte.is_ascii_graphic()))?;
+/// A member of a response of the token endpoint. An empty one counts as absent.
+pub(super) fn text_in<'a>(response: &'a Value, name: &str) -> Option<&'a str> {
+    response[name].as_str().filter(|text| !text.is_empty())
+}
+
+/// The access token in a response of the token endpoint, if a header can carry it.
+pub(super) fn access_token_in(response: &Value) -> Option<&str> {
+    text_in(response, "access_token")
+        .filter(|token| token.bytes().all(|byte| byte.is_ascii_graphic()))
+}
+
+/// The tokens in a response of the token endpoint. `None` without a token that the login can use.
+///
+/// Only a backend needs the access token. Azure AD B2C returns none unless a scope names an API.
+pub(super) fn tokens_in(response: &Value, login: &OidcLogin) -> Option<Tokens> {
+    let access = access_token_in(response);
+    if access.is_none() && (login.forwards_access_token || text_in(response, "id_token").is_none())
+    {
+        return None;
+    }
     // Some issuers write the number as a string.
-    let seconds = response["expires_in"]
-        .as_f64()
-        .or_else(|| text("expires_in")?.parse().ok());
-    let seconds = seconds
-        .filter(|seconds| *seconds > 0.0)
+    let seconds_in = |name: &str| {
+        let seconds = response[name].as_f64();
+        let seconds = seconds.or_else(|| text_in(response, name)?.parse().ok());
+        seconds.filter(|seconds| *seconds > 0.0)
+    };
+    let seconds = seconds_in("expires_in")
+        .or_else(|| seconds_in("id_token_expires_in"))
         .map_or(DEFAULT_SECS, |seconds| u64::from(seconds as u32));
     let now = unix_time();
     Some(Tokens {
-        access: access.to_owned(),
-        refresh: text("refresh_token").map(str::to_owned),
+        access: access.unwrap_or_default().to_owned(),
+        refresh: text_in(response, "refresh_token").map(str::to_owned),
         issued_at: now,
         expires_at: now + seconds.max(SECS_MIN),
     })
