@@ -138,6 +138,9 @@ pool:
   loadBalancerDelaySeconds: 0
   # Allowed: a ClientPolicy can turn HTTP/3 on. Your load balancer must support TCP and UDP on one port of a Service. Empty: Forbidden.
   http3: ""
+  # Listed: the filter ExternalAuth copies only the headers in allowedResponseHeaders, as Gateway API v1.7.1 requires.
+  # AllByDefault: all, without a list. Empty: Listed, unless the installation began before 0.3.0.
+  externalAuthHeaders: ""
   # Format level of the operator's data, as in a ShardPool's spec.formatLevel. 0: the operator raises it a day after an upgrade, or when
   # an object needs it.
   formatLevel: 0

@@ -132,6 +132,7 @@ impl AdminApi {
                 "formatLevel".into(),
                 json!({"active": snapshot.level(), "highest": Level::MAX, "supported": supported, "stored": stored}),
             );
+            fields.insert("externalAuth".into(), json!(overview.external_auth));
             fields.insert("hasViews".into(), json!(true));
             fields.insert("rootHash".into(), json!(snapshot.root_hash()));
             fields.insert("gateways".into(), json!(overview.gateways));

@@ -1,5 +1,6 @@
 //! `check`: finds mistakes in manifests with the operator's own validation and translation.
 
+mod authorizers;
 mod certificates;
 mod ignored;
 mod ingresses;

@@ -93,7 +93,12 @@ impl Client {
         }
         let (context, namespace) = (finder.context.as_deref(), finder.namespace.as_deref());
         let cluster = Cluster::open(finder.kubeconfig.as_deref(), context, namespace).await?;
-        Ok(Self(Target::Cluster(cluster, Arc::default())))
+        Ok(Self::in_cluster(cluster))
+    }
+
+    /// The operator in a cluster.
+    pub(crate) fn in_cluster(cluster: Cluster) -> Self {
+        Self(Target::Cluster(cluster, Arc::default()))
     }
 
     /// The operator at an address.

@@ -1,4 +1,5 @@
-//! Finds the objects that have another effect than in 0.1.0, for `check` and `doctor`. [pure]
+//! Finds the objects and defaults that have another effect than in an earlier release, for `check`,
+//! `status` and `doctor`. [pure]
 
 use std::net::IpAddr;
 
@@ -12,6 +13,34 @@ pub(crate) struct Notice {
     pub(crate) field: &'static str,
     pub(crate) message: String,
     pub(crate) fix: String,
+}
+
+/// The old default of ExternalAuth, if the leader with this `/api/v1/info` has it.
+pub(crate) fn old_auth_headers(info: &Value) -> Option<Notice> {
+    let state = &info["externalAuth"];
+    if state["headers"] != "AllByDefault" {
+        return None;
+    }
+    let examples: Vec<&str> = list(&state["examples"]).filter_map(Value::as_str).collect();
+    let count = state["relyingObjects"].as_u64().unwrap_or_default();
+    let more = match count.saturating_sub(examples.len() as u64) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let set =
+        "set externalAuthHeaders: Listed in the ShardPool (Helm value pool.externalAuthHeaders)";
+    Some(Notice {
+        field: "spec.externalAuthHeaders",
+        message: "an ExternalAuth filter without allowedResponseHeaders copies all headers of its authorizer, which Gateway API v1.7.1 forbids".into(),
+        fix: if examples.is_empty() {
+            format!("no object relies on that, so {set}")
+        } else {
+            format!(
+                "list the trusted headers, and no control header, in {}{more}; then {set}",
+                examples.join(", ")
+            )
+        },
+    })
 }
 
 /// A backend whose name only the search path of a pod resolves. `is_service` gets a namespace and a name.

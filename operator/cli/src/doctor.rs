@@ -122,6 +122,7 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         upgrade::columns,
         upgrade::backend_names,
         upgrade::trusted_proxies,
+        upgrade::external_auth,
     ];
     checks.iter().flat_map(|check| check(facts)).collect()
 }

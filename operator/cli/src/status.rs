@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::client::{Client, with_query};
+use crate::compatibility::old_auth_headers;
 use crate::foreign;
 use crate::notes::{foreign_classes, notes};
 use crate::objects::{list, plain};
@@ -147,6 +148,12 @@ impl Status {
                 .iter()
                 .map(|problem| format!("problem: {}", one_line(problem))),
         );
+        // Only the platform team can end that default.
+        let old_default = old_auth_headers(&self.operator).filter(|_| self.namespace.is_none());
+        lines.extend(old_default.map(|notice| {
+            let text = format!("{}; {}", notice.message, notice.fix);
+            format!("warning: {}", one_line(&text))
+        }));
         let traffic = self.traffic.iter().take(NOTES_MAX);
         lines.extend(traffic.map(|problem| format!("traffic: {}", one_line(problem))));
         if self.traffic.len() > NOTES_MAX {

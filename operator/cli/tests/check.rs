@@ -374,3 +374,44 @@ fn only_a_policy_with_the_same_protections_replaces_a_foreign_one() {
         );
     }
 }
+
+#[test]
+fn the_headers_of_an_authorizer_follow_gateway_api_v1_7_1() {
+    let objects = |names: &str, pool: &str| {
+        let filters = format!(
+            "[{{type: ExternalAuth, externalAuth: {{protocol: HTTP, backendRef: {{name: app, port: 80}}, http: {{allowedResponseHeaders: [{names}]}}}}}}]"
+        );
+        let head = "---\napiVersion: gateway.networking.k8s.io/v1\nmetadata: {name: a}\nkind:";
+        format!(
+            "{SERVICE}
+{head} Gateway
+spec: {{gatewayClassName: shardway, allowedListeners: {{namespaces: {{from: Same}}}},
+  listeners: [{{name: a, port: 80, protocol: HTTP}}, {{name: b, port: 81, protocol: HTTP, filters: {{requests: {filters}}}}}]}}
+{head} ListenerSet
+spec: {{parentRef: {{name: a}}, listeners: [{{name: c, port: 82, protocol: HTTP, filters: {{requests: {filters}}}}}]}}
+{head} HTTPRoute
+spec: {{parentRefs: [{{name: a, sectionName: a}}], rules: [{{filters: {filters}, backendRefs: [{{name: app, port: 80}}]}}]}}
+---
+{{apiVersion: shardway.dev/v1alpha1, kind: ShardPool, metadata: {{name: default}}, spec: {{{pool}}}}}
+"
+        )
+    };
+    for (names, pool, expected) in [
+        ("X-User", "", None),
+        ("", "", Some("warning")),
+        ("", "externalAuthHeaders: Listed", None),
+        ("X-User, Host", "", Some("error")),
+        ("Host", "externalAuthHeaders: AllByDefault", Some("warning")),
+    ] {
+        let (passes, text) = check(&objects(names, pool), &[]);
+        assert_eq!(passes, expected != Some("error"), "{text}");
+        for kind in ["Gateway", "ListenerSet", "HTTPRoute"] {
+            let object = format!(": {kind} default/a: ");
+            let line = text
+                .lines()
+                .find(|line| line.contains(&object) && line.contains("allowedResponseHeaders"));
+            let level = line.and_then(|line| line.split(':').next());
+            assert_eq!(level, expected, "{kind} with [{names}]: {text}");
+        }
+    }
+}

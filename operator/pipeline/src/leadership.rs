@@ -238,6 +238,7 @@ impl Pipeline {
         self.evaluate_health().await;
         self.update_statuses(change.statuses);
         self.publish_counts();
+        self.publish_external_auth();
         self.metrics.overview.write().has_reconciled = true;
     }
 

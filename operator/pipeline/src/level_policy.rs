@@ -24,6 +24,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) wanted: Option<Level>,
     /// An object that needs more than the lower one of `active` and `wanted`.
     pub(crate) object: Option<&'a ObjectKey>,
+    /// Whether `object` needs it for `externalAuthHeaders: Listed`.
+    pub(crate) is_for_authorizer: bool,
     pub(crate) programs: &'a [Program],
 }
 
@@ -54,6 +56,7 @@ impl LevelPolicy {
             active,
             wanted,
             object,
+            is_for_authorizer,
             programs,
         } = situation;
         let (supported, max) = (situation.supported(), Level::MAX);
@@ -70,10 +73,16 @@ impl LevelPolicy {
         }
         if target < active {
             return object.map_or(Decision::Set(target), |object| {
-                Decision::Refuse(format!("format level {active} is not lowered to {target}, because {object} needs it; correct or delete this object"))
+                let fix = if is_for_authorizer {
+                    "set externalAuthHeaders: AllByDefault in the ShardPool"
+                } else {
+                    "correct or delete this object"
+                };
+                Decision::Refuse(format!("format level {active} is not lowered to {target}, because {object} needs it; {fix}"))
             });
         }
         let harm = object.map(|object| match api::Kind::of(object) {
+            _ if is_for_authorizer => format!("{object} needs a higher level for externalAuthHeaders: Listed: an ExternalAuth filter without allowedResponseHeaders answers 500, and one with a list keeps the old rule"),
             Some(api::Kind::Gateway) => format!("{object} needs a higher level: the wildcards of one tenant on it get the requests for the hostnames of others"),
             Some(api::Kind::Tenant) => format!("{object} needs a higher level: its newer fields are not applied, or its budget and weight do not apply on the Gateways of other tenants"),
             _ => format!("{object} needs a higher level: its newer fields are not applied, or a restart drops its last valid version"),
@@ -139,6 +148,7 @@ mod tests {
                     active,
                     wanted,
                     object,
+                    is_for_authorizer: false,
                     programs,
                 },
                 Duration::from_secs(hour * 3600),

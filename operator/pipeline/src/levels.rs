@@ -1,11 +1,15 @@
-//! Raises and lowers the format level.
+//! Raises and lowers the format level, and reports the default that depends on the first one.
 
 use api::ShardId;
+use api_pool::ExternalAuthHeaders;
 use api_snapshot::{Command, Level};
 
 use crate::level_policy::{Decision, Program, Situation};
-use crate::overview::Levels;
+use crate::overview::{ExternalAuth, Levels};
 use crate::pipeline::Pipeline;
+
+/// Objects that the warning about the old default of ExternalAuth names.
+const EXAMPLES_MAX: usize = 10;
 
 impl Pipeline {
     /// Changes the level if that is due. Call it each second.
@@ -13,12 +17,13 @@ impl Pipeline {
         let active = self.state.snapshot.read().level();
         let (programs, stored) = self.programs(active);
         let wanted = self.wanted_level;
-        let object = self
-            .planner
-            .object_above(wanted.unwrap_or(active).min(active));
+        let limit = wanted.unwrap_or(active).min(active);
+        let object = self.planner.object_above(limit);
+        let authorizer = self.planner.versions().authorizer_above(limit);
         let situation = Situation {
             active,
             wanted,
+            is_for_authorizer: object.is_some() && object.as_ref() == authorizer,
             object: object.as_ref(),
             programs: &programs,
         };
@@ -40,6 +45,36 @@ impl Pipeline {
             Decision::Set(level) => self.set_level(level).await,
         }
         self.metrics.overview.write().levels = Some(levels);
+    }
+
+    /// Raises the level before the commit of a ShardPool that ends the old default of ExternalAuth.
+    /// Otherwise, the filters without a list would fail their requests until the next check.
+    pub(crate) async fn raise_level_for_authorizers(&mut self) {
+        let active = self.state.snapshot.read().level();
+        if self.planner.versions().authorizer_above(active).is_some()
+            && !self.proposer.needs_resync()
+        {
+            self.read_pool_of_folder();
+            self.check_level().await;
+        }
+    }
+
+    /// Publishes the rule for the headers of authorizers. Cost: O(objects that rely on the old one).
+    pub(crate) fn publish_external_auth(&self) {
+        let headers = self.planner.index().external_auth_headers();
+        let relying: Vec<_> = match headers {
+            ExternalAuthHeaders::Listed => Vec::new(),
+            ExternalAuthHeaders::AllByDefault => {
+                let versions = self.planner.versions();
+                versions.relying_on_old_auth_headers().collect()
+            }
+        };
+        let examples = relying.iter().take(EXAMPLES_MAX);
+        self.metrics.overview.write().external_auth = Some(ExternalAuth {
+            headers,
+            relying_objects: relying.len(),
+            examples: examples.map(ToString::to_string).collect(),
+        });
     }
 
     async fn set_level(&mut self, level: Level) {

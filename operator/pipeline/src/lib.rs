@@ -54,7 +54,7 @@ mod versions;
 
 pub use backups::{Backups, RestoreRequest};
 pub use history::Record;
-pub use overview::{Levels, Overview};
+pub use overview::{ExternalAuth, Levels, Overview};
 pub use pipeline::{ApiAccess, Parts, Pipeline};
 pub use services::GatewayServices;
 pub use sink::{Sink, save_statuses, write_unsaved};

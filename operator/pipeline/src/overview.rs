@@ -39,6 +39,8 @@ pub struct Overview {
     pub stuck: Stuck,
     /// Set on the leader.
     pub levels: Option<Levels>,
+    /// On the leader, at most a second old.
+    pub external_auth: Option<ExternalAuth>,
     /// Number of objects whose last valid version is not stored.
     pub omitted_specs: usize,
     /// Number of Gateways.
@@ -103,7 +105,7 @@ impl Overview {
     /// Forgets what only a leader knows.
     pub(crate) fn stop_leading(&mut self) {
         (self.pool, self.health, self.levels, self.faulty_plan) = (None, None, None, None);
-        (self.stuck, self.lost_shards) = Default::default();
+        (self.stuck, self.lost_shards, self.external_auth) = Default::default();
     }
 }
 
@@ -116,6 +118,18 @@ pub struct Levels {
     pub stored: Level,
     /// Why the level is not the wanted one, with the fix.
     pub problems: Vec<String>,
+}
+
+/// The rule for the headers of HTTP authorizers.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ExternalAuth {
+    /// The rule in effect.
+    pub headers: api_pool::ExternalAuthHeaders,
+    /// Number of objects that the end of AllByDefault would change.
+    pub relying_objects: usize,
+    /// The first of them.
+    pub examples: Vec<String>,
 }
 
 /// Metrics of the pipeline.

@@ -362,6 +362,9 @@ impl Pipeline {
         };
         self.metrics.plan_duration.record(cause.seen.elapsed());
         change.statuses.extend(held);
+        if batch.changed.iter().any(is_pool) {
+            self.raise_level_for_authorizers().await;
+        }
         self.commit_change(change, cause).await;
     }
 
@@ -456,6 +459,10 @@ impl Pipeline {
         let limited = translation.namespaces_at_endpoints_limit();
         overview.namespaces_at_endpoints_limit = limited.cloned().collect();
     }
+}
+
+fn is_pool(object: &ObjectKey) -> bool {
+    Kind::of(object) == Some(Kind::ShardPool)
 }
 
 pub(crate) fn unix_time() -> api::Timestamp {

@@ -1,7 +1,8 @@
 //! Brings the content of a backup into the state: into a new history, or into one that already serves.
 //!
 //! A restore only adds. The objects and the running shards take precedence, so it cannot change what valid objects mean. A
-//! Rollback is such an object, so its pins return.
+//! Rollback is such an object, so its pins return. The one exception is the age of the installation: with the
+//! backup of an older one, its defaults return.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -89,7 +90,24 @@ impl Pipeline {
             let result = self.commit_backup(delta, backup.history.clone()).await;
             self.interrupted_backup = (is_from_user && result.is_err()).then_some(backup);
             let _ = reply.send(result);
+        } else {
+            self.record_first_level().await;
         }
+    }
+
+    /// Marks an installation as new, so that it gets the defaults of this release.
+    async fn record_first_level(&mut self) {
+        let committed = self.state.snapshot_copy();
+        // Facts come from an earlier attempt, from a backup, or from a release without histories.
+        if committed.level() < Level::FIRST_LEVEL_FACT || !committed.facts().is_empty() {
+            return;
+        }
+        let mut delta = Delta::default();
+        let fact = Fact::FirstLevel(committed.level());
+        delta.facts.ops.push(Op::put(&FactKey::FirstLevel, &fact));
+        self.proposer
+            .commit(delta, Cause::objects(&[]), |_| {})
+            .await;
     }
 
     /// Adds the history, the error budgets, the pins, and the last valid versions of invalid objects that have none or an older one.
@@ -206,6 +224,12 @@ impl Pipeline {
             ..Delta::default()
         };
         delta.facts.ops = facts.cloned().collect();
+        // The installation is as old as its backup, whose objects can rely on earlier defaults.
+        let first_level = encode(&FactKey::FirstLevel);
+        if committed.first_level().is_some() && backup.facts.iter().all(|op| op.key != first_level)
+        {
+            delta.facts.ops.push(Op::remove(&FactKey::FirstLevel));
+        }
         delta
     }
 

@@ -84,6 +84,7 @@ impl Pipeline {
             self.started.elapsed(),
         );
         self.metrics.overview.write().stuck = stuck;
+        self.publish_external_auth();
         self.admit_lost_shards().await;
         if !self.proposer.needs_resync() {
             self.check_level().await;

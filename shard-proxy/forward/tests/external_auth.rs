@@ -85,6 +85,62 @@ fn the_authorizer_sees_the_forwarded_path_and_sets_the_identity() {
     );
 }
 
+/// The lines that the backend gets, if the client sends `sent`, and the authorizer allows it with `answered`.
+fn forwarded_lines(
+    copies_only_listed: bool,
+    listed: &[&str],
+    sent: &str,
+    answered: &str,
+) -> Vec<String> {
+    let response = format!("HTTP/1.1 200 OK\r\n{answered}\r\nContent-Length: 0\r\n\r\n");
+    let authorizer = Scripted::answering(response.leak());
+    let filter = Filter::ExternalAuth(Box::new(ExternalAuth {
+        target: BackendTarget::Backend(backend_key("auth")),
+        protocol: over_http(listed),
+        request_headers: Vec::new(),
+        body_bytes_max: 0,
+        copies_only_listed,
+    }));
+    let (shard, backend) = protected(vec![filter], authorizer.address);
+    shard.ask(format!("GET / HTTP/1.1\r\nHost: a.test\r\n{sent}\r\n\r\n").as_bytes());
+    backend.seen()[0].lines().map(str::to_lowercase).collect()
+}
+
+#[test]
+fn a_header_of_the_client_never_takes_the_place_of_one_that_is_not_copied() {
+    let sent = "X-User: forged\r\nX_Role: forged\r\nX-Hop: forged\r\nX-Groups: staff\r\nX-Own: kept\r\n\
+        Authorization: kept\r\nContent-Type: kept\r\nCache-Control: kept";
+    let answered = "X-User: ann\r\nX-Role: secret\r\nX-Token: secret\r\nX-Hop: secret\r\nConnection: x-hop\r\n\
+        X-Groups: staff\r\nX-Groups: secret\r\nAuthorization: kept\r\nContent-Type: secret\r\nCache-Control: secret";
+    for listed in [&[][..], &["x-user"]] {
+        let lines = forwarded_lines(true, listed, sent, answered);
+        let count = |text: &str| lines.iter().filter(|line| line.contains(text)).count();
+        assert_eq!(
+            ["forged", "secret", "staff", ": kept", "x-user: ann"].map(count),
+            [0, 0, 0, 4, listed.len()],
+            "{lines:?}"
+        );
+    }
+}
+
+#[test]
+fn control_headers_and_those_that_connection_names_are_never_copied() {
+    let answered = "X-User: ann\r\nExpect: secret\r\nTrailer: secret\r\nProxy_Authorization: secret\r\n\
+        Authorization: secret\r\nConnection: close, Authorization";
+    let all = [
+        "x-user",
+        "expect",
+        "trailer",
+        "proxy_authorization",
+        "authorization",
+    ];
+    for (copies_only_listed, listed) in [(false, &[][..]), (false, &all), (true, &all)] {
+        let lines = forwarded_lines(copies_only_listed, listed, "Accept: */*", answered);
+        assert!(lines.contains(&"x-user: ann".into()), "{lines:?}");
+        assert!(!lines.concat().contains("secret"), "{lines:?}");
+    }
+}
+
 #[test]
 fn the_body_reaches_both_up_to_its_limit_and_keeps_its_headers() {
     let authorizer = Scripted::answering(ALLOW);

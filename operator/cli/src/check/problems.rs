@@ -15,8 +15,8 @@ use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::Locator;
 use super::{
-    ingresses, literals, matches, merged, notices, placeholders, policies, services, unserved,
-    while_asleep,
+    authorizers, ingresses, literals, matches, merged, notices, placeholders, policies, services,
+    unserved, while_asleep,
 };
 use crate::foreign;
 use crate::notes::missing_parents;
@@ -137,6 +137,7 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
         let mut messages = literals::of_nginx(document);
         messages.extend(certificates.uncovered(document, index));
         messages.extend(policies::of_spec(document));
+        messages.extend(authorizers::relying_on_old_rule(index, &key));
         messages.extend(services::refused_by_cluster(document));
         if !failed.contains(&key) {
             messages.extend(unserved::without_effect(document, &locator));

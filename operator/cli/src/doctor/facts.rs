@@ -5,7 +5,7 @@ use api::Kind;
 use futures::future::join_all;
 use serde_json::Value;
 
-use crate::client::{Endpoint, with_query};
+use crate::client::{Client, Endpoint, with_query};
 use crate::cluster::{Cluster, OPERATOR_PODS, SHARD_PODS};
 use crate::objects::{list, text};
 
@@ -47,6 +47,8 @@ pub(super) struct Installation {
     pub(super) shards: Listed,
     /// The `/dump` of some running shards.
     pub(super) shard_dumps: Listed,
+    /// The `/api/v1/info` of the leader.
+    pub(super) info: Result<Value, String>,
     pub(super) pool: Result<Value, String>,
     pub(super) claims: Listed,
     /// The GatewayClasses of its controller.
@@ -184,11 +186,15 @@ impl Installation {
             };
         let client_policies = optional(cluster, Kind::ClientPolicy).await;
         let shard_dumps = shard_dumps(cluster).await;
+        let info = Client::in_cluster(cluster.clone())
+            .json("/api/v1/info")
+            .await;
         Ok(Self {
             namespace,
             operators,
             shards,
             shard_dumps: shard_dumps.map_err(|error| format!("{error:#}")),
+            info: info.map_err(|error| format!("{error:#}")),
             pool: pool.map_err(|error| format!("{error:#}")),
             claims,
             classes,

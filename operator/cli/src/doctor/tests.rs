@@ -45,6 +45,7 @@ fn healthy() -> Facts {
             operators: ["a", "b", "c"].map(pod).into(),
             shards: Ok(["a", "b"].map(pod).into()),
             shard_dumps: Ok(vec![dump(0, 16_384), dump(1, 500_000)]),
+            info: Ok(json!({"externalAuth": {"headers": "Listed"}})),
             pool: Ok(
                 json!({"spec": {"loadBalancerDelaySeconds": 220, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
             ),
@@ -57,6 +58,21 @@ fn healthy() -> Facts {
             client_policies: Ok(vec![json!({"spec": {"clientIP": {"from": "Connection"}}})]),
         }),
     }
+}
+
+#[test]
+fn the_old_default_of_external_auth_is_a_warning_with_its_objects() {
+    let mut facts = healthy();
+    let state =
+        json!({"headers": "AllByDefault", "relyingObjects": 3, "examples": ["HTTPRoute a/b"]});
+    installed(&mut facts).info = Ok(json!({"externalAuth": state}));
+    let findings = json!(super::upgrade::external_auth(&facts));
+    assert_eq!(findings[0]["level"], "warning");
+    let fix = findings[0]["fix"].to_string();
+    assert!(
+        fix.contains("in HTTPRoute a/b and 2 more; then set"),
+        "{fix}"
+    );
 }
 
 fn installed(facts: &mut Facts) -> &mut Installation {

@@ -1,4 +1,4 @@
-//! Settings that have another effect than in 0.1.0. No finding is an error. [pure]
+//! Settings that have another effect than in an earlier release. No finding is an error. [pure]
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::facts::{Facts, Listed, variable};
 use super::{Check, Finding, Level};
-use crate::compatibility::{Notice, short_name, trusted_proxy};
+use crate::compatibility::{Notice, old_auth_headers, short_name, trusted_proxy};
 use crate::objects::text;
 
 const UPGRADE: Check = Check("upgrade");
@@ -57,6 +57,21 @@ pub(super) fn connections(facts: &Facts) -> Vec<Finding> {
             format!("raise LimitNOFILE of the nodes' container runtime, or set pool.clientLimits.maxConnections={possible} if that is enough"),
         )
     }))
+}
+
+pub(super) fn external_auth(facts: &Facts) -> Vec<Finding> {
+    match facts
+        .installation
+        .as_ref()
+        .map(|installation| &installation.info)
+    {
+        None => Vec::new(),
+        Some(Err(reason)) => vec![UPGRADE.skipped(reason)],
+        Some(Ok(info)) => old_auth_headers(info)
+            .map(|notice| UPGRADE.warning(notice.message, notice.fix))
+            .into_iter()
+            .collect(),
+    }
 }
 
 /// No object shows whether a script reads the table, so each installation that can still be 0.1.0 gets the note. The programs of 0.2.0

@@ -25,7 +25,7 @@
 //! | ClientPolicy        | its targets, and their other policies                                          |
 //! | SecurityPolicy, TrafficPolicy | the same; a change of its Secrets, ConfigMaps or backends marks only the policy |
 //! | BackendPolicy       | the backends of its Services, and the routes to them                           |
-//! | ShardPool           | GatewayClasses that refer to it; their Gateways if it is created or deleted    |
+//! | ShardPool           | GatewayClasses that refer to it; their Gateways if it is created or deleted; objects with an HTTP authorizer if their rule changes |
 //! | Tenant              | its Gateways; objects whose namespace or hostname gets another owner           |
 //! | CRD                 | all GatewayClasses                                                             |
 //! | a rejection         | the object, if it has a status; objects that refer to a Service or Secret      |
@@ -43,6 +43,7 @@
 //! It deliberately does not know: conditions, snapshots, files, sockets, clocks.
 
 mod apply;
+mod authorizers;
 mod by_name;
 mod dependents;
 mod dirty;
@@ -120,6 +121,8 @@ pub struct Index {
     links: Links,
     /// `None` until it is set.
     level: Option<Level>,
+    /// `None` until it is set.
+    default_auth_headers: Option<api_pool::ExternalAuthHeaders>,
 }
 
 impl Index {

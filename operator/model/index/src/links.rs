@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{CertificateKey, GatewayKey, ListenerSetKey, ObjectKey, RouteKey};
 
+use crate::authorizers::AuthorizerUsers;
 use crate::references::{ListenerOwnerRefs, RouteRefs};
 use crate::{Parent, ServiceKey};
 
@@ -144,6 +145,7 @@ pub(crate) struct Links {
     pub(crate) listener_sets_by_gateway: Multimap<GatewayKey, ListenerSetKey>,
     pub(crate) parents_by_filter: Multimap<ObjectKey, Parent>,
     pub(crate) parents_by_authorizer: Multimap<ServiceKey, Parent>,
+    pub(crate) authorizer_users: AuthorizerUsers,
     pub(crate) routes_by_filter: Multimap<ObjectKey, RouteKey>,
     pub(crate) routes_by_parent: Multimap<Parent, RouteKey>,
     pub(crate) routes_by_service: Multimap<ServiceKey, RouteKey>,
@@ -173,6 +175,9 @@ impl Links {
             .relink(key, &old.filters, &new.filters);
         self.parents_by_authorizer
             .relink(key, &old.authorizers, &new.authorizers);
+        if old.authorizer_use != new.authorizer_use {
+            self.authorizer_users.set(key.object(), new.authorizer_use);
+        }
         if new.selects_namespaces {
             self.selecting_parents.insert(key.clone());
         } else {
@@ -181,6 +186,9 @@ impl Links {
     }
 
     pub(crate) fn relink_route(&mut self, key: &RouteKey, old: &RouteRefs, new: &RouteRefs) {
+        if old.authorizer_use != new.authorizer_use {
+            self.authorizer_users.set(key.object(), new.authorizer_use);
+        }
         self.routes_by_parent
             .relink(key, &old.parents, &new.parents);
         self.routes_by_filter

@@ -7,6 +7,7 @@ use operator_objects::spec::{
     AllowedNamespaces, Gateway, Listener, ListenerSet, ObjectRef, Reference, Rejected, Route,
 };
 
+use crate::authorizers::AuthorizerUse;
 use crate::{Parent, ServiceKey};
 
 /// References of a Gateway or a ListenerSet.
@@ -17,6 +18,7 @@ pub(crate) struct ListenerOwnerRefs {
     pub(crate) config_maps: BTreeSet<ObjectKey>,
     pub(crate) filters: BTreeSet<ObjectKey>,
     pub(crate) authorizers: BTreeSet<ServiceKey>,
+    pub(crate) authorizer_use: AuthorizerUse,
     /// Other namespaces that it refers to.
     pub(crate) namespaces: BTreeSet<String>,
     /// Whether a listener selects namespaces by their labels.
@@ -51,6 +53,8 @@ impl ListenerOwnerRefs {
         listeners: &[Listener],
         own: &str,
     ) {
+        self.authorizer_use =
+            AuthorizerUse::of(listeners.iter().flat_map(|listener| &listener.filters));
         self.selects_namespaces |= listeners
             .iter()
             .any(|listener| matches!(listener.allowed_namespaces, AllowedNamespaces::Selector(_)));
@@ -114,6 +118,7 @@ pub(crate) struct RouteRefs {
     pub(crate) parents: BTreeSet<Parent>,
     pub(crate) filters: BTreeSet<ObjectKey>,
     pub(crate) services: BTreeSet<ServiceKey>,
+    pub(crate) authorizer_use: AuthorizerUse,
     /// Other namespaces that it refers to.
     pub(crate) namespaces: BTreeSet<String>,
 }
@@ -122,10 +127,13 @@ impl RouteRefs {
     /// The references of all versions that can be served, and the parents of a rejected one, because it has a status there.
     pub(crate) fn of<'a>(
         namespace: &str,
-        versions: impl Iterator<Item = &'a Route>,
+        versions: impl Iterator<Item = &'a Route> + Clone,
         rejected: Option<&Rejected>,
     ) -> Self {
-        let mut refs = Self::default();
+        let mut refs = Self {
+            authorizer_use: AuthorizerUse::of(versions.clone().flat_map(Route::filters)),
+            ..Self::default()
+        };
         let parents = rejected.into_iter().flat_map(|rejected| &rejected.parents);
         refs.parents
             .extend(parents.filter_map(|parent| Parent::of(parent, namespace)));

@@ -7,7 +7,7 @@ use operator_index::Index;
 use operator_objects::spec::GatewayClass;
 
 use crate::Settings;
-use crate::feature::{minor_of, supported};
+use crate::feature::{EXTERNAL_AUTH_RELEASE, release_of, supported};
 use crate::problem::Problem;
 use crate::shared_address::Front;
 use crate::status::{ClassStatus, Condition, class_object};
@@ -106,7 +106,7 @@ const TESTED_VERSIONS: std::ops::RangeInclusive<u32> = 6..=7;
 
 /// Whether Shardway is tested with this version of the Gateway API, such as `v1.6.3`.
 pub fn is_tested_version(version: &str) -> bool {
-    minor_of(version).is_some_and(|minor| TESTED_VERSIONS.contains(&minor))
+    release_of(version).is_some_and(|(minor, _)| TESTED_VERSIONS.contains(&minor))
 }
 
 /// Whether the installed CRDs have a tested version. With other versions, the fields that they have in common are served.
@@ -122,7 +122,7 @@ fn supported_version(view: &Index, generation: i64) -> Condition {
         )
     };
     if view.crds().next().is_none() {
-        return yes("objects are validated by the schemas of Gateway API v1.7.0".to_owned());
+        return yes("objects are validated by the schemas of Gateway API v1.7.1".to_owned());
     }
     let (mut versions, mut untested) = (Vec::new(), Vec::new());
     for crd in view.crds() {
@@ -145,8 +145,20 @@ fn supported_version(view: &Index, generation: i64) -> Condition {
         kinds => format!("; not installed: {}", kinds.join(", ")),
     };
     if untested.is_empty() {
+        // The standard channel has no ExternalAuth, and v1.6 has no such release.
+        let lacks_security_release = view.crds().any(|crd| {
+            let release = crd.bundle_version.as_deref().and_then(release_of);
+            crd.channel.as_deref() == Some("experimental")
+                && (Some((EXTERNAL_AUTH_RELEASE.0, 0))..Some(EXTERNAL_AUTH_RELEASE))
+                    .contains(&release)
+        });
+        let update = if lacks_security_release {
+            "; install v1.7.1, which is a security release"
+        } else {
+            ""
+        };
         return yes(format!(
-            "the installed CRDs have version {}{missing}",
+            "the installed CRDs have version {}{missing}{update}",
             versions.join(", ")
         ));
     }

@@ -1,6 +1,7 @@
 //! The supported features, by their names in the Gateway API's `pkg/features`, and the CRD fields that they require.
 
 use api::Kind;
+use api_pool::ExternalAuthHeaders;
 use operator_index::Index;
 
 use crate::Settings;
@@ -32,6 +33,9 @@ pub enum Requirement {
     Cluster(&'static [&'static str]),
     /// An API server that serves this kind, and CRDs of at least this minor version.
     Gated(Kind, u32),
+    /// The filter ExternalAuth in CRDs of at least v1.7.1, and an installation that follows its rule for
+    /// the headers of an authorizer.
+    ExternalAuth,
 }
 
 /// All supported features, in ascending order of their names.
@@ -204,6 +208,21 @@ pub const FEATURES: &[Feature] = &[
         "translate/attach: compares the port of the listener, not of the socket",
     ),
     feature(
+        "HTTPRouteExternalAuth",
+        Requirement::ExternalAuth,
+        "translate/filter/extension; shard-proxy/forward: authorize",
+    ),
+    feature(
+        "HTTPRouteExternalAuthForwardBody",
+        Requirement::ExternalAuth,
+        "shard-proxy/forward: authorize",
+    ),
+    feature(
+        "HTTPRouteExternalAuthHTTP",
+        Requirement::ExternalAuth,
+        "shard-proxy/forward: authorize/over_http",
+    ),
+    feature(
         "HTTPRouteHostRewrite",
         REWRITE,
         "shard-proxy/forward: filters",
@@ -351,6 +370,9 @@ const MIRROR: Requirement = Requirement::Field(
 const REWRITE: Requirement =
     Requirement::Field(Kind::HttpRoute, &["spec", "rules", "filters", "urlRewrite"]);
 const ROUTABILITY: Requirement = Requirement::Cluster(&["spec", "addresses", "routability"]);
+const EXTERNAL_AUTH: &[&str] = &["spec", "rules", "filters", "externalAuth"];
+/// v1.7.1 is a security release for the filter ExternalAuth, and defines its features.
+pub(crate) const EXTERNAL_AUTH_RELEASE: (u32, u32) = (7, 1);
 const RETRY: &[&str] = &["spec", "rules", "retry"];
 const PARENT_PORT: Requirement =
     Requirement::Field(Kind::HttpRoute, &["spec", "parentRefs", "port"]);
@@ -384,10 +406,11 @@ fn is_met(view: &Index, settings: &Settings, requirement: Requirement) -> bool {
                 .crd(kind)
                 .is_some_and(|crd| crd.versions.values().any(|fields| fields.has(path)))
     };
-    let is_since = |minor: u32| {
+    let is_since_release = |release: (u32, u32)| {
         let mut versions = view.crds().map(|crd| crd.bundle_version.as_deref());
-        is_own || versions.all(|version| version.and_then(minor_of).is_some_and(|it| it >= minor))
+        is_own || versions.all(|version| version.and_then(release_of) >= Some(release))
     };
+    let is_since = |minor: u32| is_since_release((minor, 0));
     match requirement {
         Requirement::Kind(kind) => has(kind, &[]),
         Requirement::Field(kind, path) => has(kind, path),
@@ -395,13 +418,19 @@ fn is_met(view: &Index, settings: &Settings, requirement: Requirement) -> bool {
         Requirement::Since(minor) => is_since(minor),
         Requirement::Until(kind, path, minor) => has(kind, path) && !is_since(minor),
         Requirement::Cluster(path) => settings.pool.is_some() && has(Kind::Gateway, path),
+        Requirement::ExternalAuth => {
+            has(Kind::HttpRoute, EXTERNAL_AUTH)
+                && is_since_release(EXTERNAL_AUTH_RELEASE)
+                && view.external_auth_headers() == ExternalAuthHeaders::Listed
+        }
     }
 }
 
-/// The minor version of a bundle version `v1.MINOR.PATCH`, which can have a suffix.
-pub(crate) fn minor_of(version: &str) -> Option<u32> {
-    let rest = version.strip_prefix("v1.")?;
-    rest.split(['.', '-']).next()?.parse().ok()
+/// The minor and the patch version of a bundle version `v1.MINOR.PATCH`, which can have a suffix.
+pub(crate) fn release_of(version: &str) -> Option<(u32, u32)> {
+    let numbers = version.strip_prefix("v1.")?.split('-').next()?;
+    let (minor, patch) = numbers.split_once('.').unwrap_or((numbers, ""));
+    Some((minor.parse().ok()?, patch.parse().unwrap_or(0)))
 }
 
 #[cfg(test)]
@@ -417,15 +446,15 @@ mod tests {
     }
 
     #[test]
-    fn minor_versions_are_parsed() {
-        for (version, minor) in [
-            ("v1.6.3", Some(6)),
-            ("v1.7.0-rc.1", Some(7)),
-            ("v1.10-dev", Some(10)),
+    fn versions_are_parsed() {
+        for (version, release) in [
+            ("v1.6.3", Some((6, 3))),
+            ("v1.7.0-rc.1", Some((7, 0))),
+            ("v1.10-dev", Some((10, 0))),
             ("v0.8.1", None),
             ("1.6.3", None),
         ] {
-            assert_eq!(minor_of(version), minor, "{version}");
+            assert_eq!(release_of(version), release, "{version}");
         }
     }
 }

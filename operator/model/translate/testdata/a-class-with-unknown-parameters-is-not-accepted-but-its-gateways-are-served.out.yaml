@@ -26,7 +26,7 @@ statuses:
   GatewayClass with-parameters:
     conditions:
     - "Accepted=False InvalidParameters @1: spec.parametersRef: ConfigMap team-a/parameters of group \"\" is not supported; remove it. Gateways of this class use default parameters"
-    - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.0"
+    - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.1"
     supportedFeatures: >-
       BackendTLSPolicy BackendTLSPolicySANValidation ClusterTrustBundle GRPCRoute
       GRPCRouteNamedRouteRule GRPCRouteRequestHeaderModifier Gateway GatewayAddressEmpty
@@ -37,7 +37,8 @@ statuses:
       HTTPRoute303RedirectStatusCode HTTPRoute307RedirectStatusCode
       HTTPRoute308RedirectStatusCode HTTPRouteBackendProtocolH2C HTTPRouteBackendProtocolWebSocket
       HTTPRouteBackendRequestHeaderModification HTTPRouteBackendTimeout
-      HTTPRouteBackendURLRewrite HTTPRouteCORS HTTPRouteDestinationPortMatching HTTPRouteHostRewrite
+      HTTPRouteBackendURLRewrite HTTPRouteCORS HTTPRouteDestinationPortMatching HTTPRouteExternalAuth
+      HTTPRouteExternalAuthForwardBody HTTPRouteExternalAuthHTTP HTTPRouteHostRewrite
       HTTPRouteMethodMatching HTTPRouteNamedRouteRule HTTPRouteParentRefPort
       HTTPRoutePathRedirect HTTPRoutePathRewrite HTTPRoutePortRedirect HTTPRouteQueryParamMatching
       HTTPRouteRequestMirror HTTPRouteRequestMultipleMirrors HTTPRouteRequestPercentageMirror

@@ -22,6 +22,7 @@ gateways:
       filters:
       - ExternalAuth:
           body_bytes_max: 0
+          copies_only_listed: true
           protocol:
             Http:
               path_prefix: ""
@@ -110,6 +111,7 @@ gateways:
       filters:
       - ExternalAuth:
           body_bytes_max: 0
+          copies_only_listed: true
           protocol:
             Http:
               path_prefix: ""

@@ -203,10 +203,41 @@ fn features_follow_the_installed_crds() {
         let version = of_class(&fixture, types::SUPPORTED_VERSION);
         check(&version, ConditionStatus::True, Reason::SupportedVersion, 1);
         let (release, channel) = set.split_once('-').unwrap();
+        let update = if set == "v1.7.0-experimental" {
+            "; install v1.7.1, which is a security release"
+        } else {
+            ""
+        };
         assert_eq!(
             version.message,
-            format!("the installed CRDs have version {release} ({channel})")
+            format!("the installed CRDs have version {release} ({channel}){update}")
         );
+    }
+}
+
+#[test]
+fn the_features_of_external_auth_need_its_field_and_the_rule_of_v1_7_1() {
+    for (set, release, rule, count) in [
+        ("v1.7.0-experimental", "v1.7.1", "Listed", 3),
+        ("v1.7.0-experimental", "v1.7.1", "AllByDefault", 0),
+        ("v1.7.0-experimental", "v1.7.0", "Listed", 0),
+        ("v1.7.0-standard", "v1.7.1", "Listed", 0),
+    ] {
+        let mut fixture = cluster();
+        // The schemas of both releases are equal.
+        for mut crd in crds(set) {
+            crd.bundle_version = Some(release.into());
+            fixture.apply(Object::Crd(crd));
+        }
+        fixture.apply(Object::ShardPool(ShardPool {
+            spec: json!({"externalAuthHeaders": rule}),
+            ..pool("system", "default")
+        }));
+        let mut found = features(&fixture);
+        found.retain(|name| name.starts_with("HTTPRouteExternalAuth"));
+        assert_eq!(found.len(), count, "{set} {release} {rule}");
+        let version = of_class(&fixture, types::SUPPORTED_VERSION);
+        assert_eq!(version.message.contains("security"), release == "v1.7.0");
     }
 }
 

@@ -33,6 +33,7 @@ impl Versions {
         self.forget_holds();
         let (index, outdated) = (&mut self.index, &mut self.outdated);
         self.is_translated &= !self.specs.restore(committed, index, unread, outdated);
+        self.restore_default_auth_headers(committed);
         self.restore_holds(committed, unread);
         self.ingresses.wait_for(&mut self.index, unread);
     }

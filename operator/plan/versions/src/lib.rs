@@ -23,6 +23,7 @@
 //! It deliberately does not know: addresses, ports, the placement of Gateways, Raft, sockets and clocks.
 
 mod admitted;
+mod authorizers;
 mod batch_members;
 mod decisions;
 mod fallbacks;

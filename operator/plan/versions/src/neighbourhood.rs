@@ -131,6 +131,7 @@ impl Neighbourhood {
                 settings: versions.translation().settings().clone(),
                 ingresses: versions.ingresses().without_ingresses(),
                 level: index.level(),
+                auth_headers: index.external_auth_headers(),
                 reservations: versions.translation().reservations().clone(),
                 reads_by_name: index.reads_by_name(),
                 host_rights: index.host_rights().cloned(),

@@ -250,6 +250,7 @@ impl Versions {
             .or(self.ingresses.ingress_above(level))
             .or(self.holds.object_above(level))
             .or(self.translation.gateway_above(level))
+            .or_else(|| self.authorizer_above(level))
     }
 
     /// Number of objects whose last valid version is not stored, because those of their namespace are too large.

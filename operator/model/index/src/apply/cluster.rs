@@ -27,9 +27,11 @@ impl Index {
     }
 
     pub(super) fn set_pool(&mut self, key: &PoolKey, new: Option<ShardPool>, dirty: &mut Dirty) {
+        let auth_headers = self.external_auth_headers();
         let Some((old, new)) = replace(&mut self.pools, key, new) else {
             return;
         };
+        self.mark_if_auth_headers_changed(auth_headers, dirty);
         let [before, after] = [&old, &new].map(|pool| pool.as_ref()?.http3_delay_secs());
         if before != after {
             dirty.merge(Dirty::all_but_routes(self));

@@ -32,6 +32,11 @@ impl ShardPool {
         let seconds = self.spec["loadBalancerDelaySeconds"].as_u64();
         (self.spec["http3"] == "Allowed").then(|| seconds.unwrap_or(default).clamp(1, 600) as u16)
     }
+
+    /// `externalAuthHeaders`, if it is set.
+    pub fn external_auth_headers(&self) -> Option<api_pool::ExternalAuthHeaders> {
+        serde::Deserialize::deserialize(self.spec.get("externalAuthHeaders")?).ok()
+    }
 }
 
 /// CustomResourceDefinition of a Gateway API kind: the fields that its objects may have in this cluster.

@@ -1,6 +1,6 @@
 //! The filter ExternalAuth, and the kind RouteFilter.
 
-use api_snapshot::config::Filter;
+use api_snapshot::config::{CONTROL_HEADERS, Filter};
 use api_snapshot::{Level, NeedsLevel};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +23,23 @@ pub struct ExternalAuth {
     pub response_headers: Vec<String>,
     /// `forwardBody.maxSize`, or 0.
     pub body_bytes_max: u32,
+}
+
+impl ExternalAuth {
+    /// The first of `response_headers` that is a control header, or not a token of RFC 9110.
+    ///
+    /// Source: the admission policy `external-auth-headers` of gateway-api v1.7.1. The CRDs lack this
+    /// rule, so a folder, and a cluster without the policy, can have such a name.
+    pub fn refused_response_header(&self) -> Option<&str> {
+        let is_token_byte =
+            |byte: u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte);
+        let mut names = self.response_headers.iter().map(String::as_str);
+        names.find(|name| {
+            !(1..=256).contains(&name.len())
+                || !name.bytes().all(is_token_byte)
+                || CONTROL_HEADERS.contains(name)
+        })
+    }
 }
 
 /// RouteFilter.

@@ -138,6 +138,14 @@ impl HttpFilter {
         }
     }
 
+    /// Its settings, if it is an ExternalAuth filter with the protocol HTTP.
+    pub fn http_authorizer(&self) -> Option<&ExternalAuth> {
+        match self {
+            Self::ExternalAuth(auth) if !auth.is_grpc => Some(auth),
+            _ => None,
+        }
+    }
+
     /// The RouteFilter that it names. `namespace` is that of the route or the listener.
     pub fn route_filter(&self, namespace: &str) -> Option<ObjectKey> {
         match self {

@@ -5,6 +5,8 @@ use std::mem::discriminant;
 use api::condition::Reason;
 use api::path::normalise;
 use api::{Kind, RouteKind};
+use api_pool::ExternalAuthHeaders;
+use api_snapshot::Level;
 use api_snapshot::config::{AuthProtocol, BUFFERED_BYTES_MAX, ExternalAuth, Filter, ValuePattern};
 use http::HeaderName;
 use operator_objects::spec::{self, GroupKind, HttpFilter};
@@ -59,6 +61,7 @@ fn external_auth(
                 .at("externalAuth.forwardBody.maxSize"),
         );
     }
+    let copies_only_listed = copies_only_listed(context, auth)?;
     let mut names = auth.request_headers.iter().chain(&auth.response_headers);
     if let Some(name) = names.find(|name| {
         name.len() > 256 || HeaderName::try_from(name.trim_start_matches(':')).is_err()
@@ -101,9 +104,35 @@ fn external_auth(
         protocol,
         request_headers: auth.request_headers.clone(),
         body_bytes_max: auth.body_bytes_max,
-        copies_only_listed: false,
+        copies_only_listed,
     };
     Ok((Filter::ExternalAuth(Box::new(auth)), unresolved))
+}
+
+/// Whether shards apply the rule of Gateway API v1.7.1 to a filter. The error is why that rule refuses it.
+fn copies_only_listed(
+    context: FilterContext<'_>,
+    auth: &spec::ExternalAuth,
+) -> Result<bool, Problem> {
+    if auth.is_grpc || context.view.external_auth_headers() == ExternalAuthHeaders::AllByDefault {
+        return Ok(false);
+    }
+    let refuse = |message: String| {
+        Err(Problem::unsupported(message).at("externalAuth.http.allowedResponseHeaders"))
+    };
+    if let Some(name) = auth.refused_response_header() {
+        return refuse(format!(
+            "{name:.64} is a control header or not a valid header name; remove it"
+        ));
+    }
+    let (needed, level) = (Level::LISTED_HEADERS, context.view.level());
+    // An older shard would copy all headers. With a list, it copies the right ones.
+    if level < needed && auth.response_headers.is_empty() {
+        return refuse(format!(
+            "an empty list needs format level {needed}, and the installation has {level}; list a header, or ask the platform team to finish the upgrade"
+        ));
+    }
+    Ok(level >= needed)
 }
 
 fn route_filter(

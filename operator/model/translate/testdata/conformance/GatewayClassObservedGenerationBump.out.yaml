@@ -2,7 +2,7 @@ statuses:
   GatewayClass gatewayclass-observed-generation-bump:
     conditions:
     - "Accepted=True Accepted @1: served by Shardway, ShardPool shardway-system/default"
-    - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.0"
+    - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.1"
     supportedFeatures: >-
       BackendTLSPolicy BackendTLSPolicySANValidation ClusterTrustBundle GRPCRoute
       GRPCRouteNamedRouteRule GRPCRouteRequestHeaderModifier Gateway GatewayAddressEmpty
@@ -14,7 +14,8 @@ statuses:
       HTTPRoute303RedirectStatusCode HTTPRoute307RedirectStatusCode
       HTTPRoute308RedirectStatusCode HTTPRouteBackendProtocolH2C HTTPRouteBackendProtocolWebSocket
       HTTPRouteBackendRequestHeaderModification HTTPRouteBackendTimeout
-      HTTPRouteBackendURLRewrite HTTPRouteCORS HTTPRouteDestinationPortMatching HTTPRouteHostRewrite
+      HTTPRouteBackendURLRewrite HTTPRouteCORS HTTPRouteDestinationPortMatching HTTPRouteExternalAuth
+      HTTPRouteExternalAuthForwardBody HTTPRouteExternalAuthHTTP HTTPRouteHostRewrite
       HTTPRouteMethodMatching HTTPRouteNamedRouteRule HTTPRouteParentRefPort
       HTTPRoutePathRedirect HTTPRoutePathRewrite HTTPRoutePortRedirect HTTPRouteQueryParamMatching
       HTTPRouteRequestMirror HTTPRouteRequestMultipleMirrors HTTPRouteRequestPercentageMirror

@@ -24,6 +24,7 @@ pub(super) struct Surroundings {
     pub(super) settings: Settings,
     pub(super) ingresses: Served,
     pub(super) level: Level,
+    pub(super) auth_headers: api_pool::ExternalAuthHeaders,
     pub(super) reservations: operator_translate::ReservedNames,
     pub(super) reads_by_name: bool,
     pub(super) host_rights: Option<operator_index::HostRights>,
@@ -33,6 +34,7 @@ impl Scratch {
     pub(super) fn empty(surroundings: &Surroundings, settings: Settings) -> Self {
         let mut index = Index::with_host_rights(surroundings.host_rights.clone());
         index.set_level(surroundings.level);
+        index.set_default_auth_headers(surroundings.auth_headers);
         if surroundings.reads_by_name {
             index.enable_reads_by_name();
         }

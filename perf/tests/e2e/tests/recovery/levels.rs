@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use super::site::{Site, wait_for};
 
-fn write_pool(site: &Site, spec: &Value) {
+pub(super) fn write_pool(site: &Site, spec: &Value) {
     site.write("pool", &json!({"apiVersion": "shardway.dev/v1alpha1", "kind": "ShardPool", "metadata": {"name": "default"}, "spec": spec}));
 }
 
-fn wait_for_level(site: &Site, level: u32) {
+pub(super) fn wait_for_level(site: &Site, level: u32) {
     let expected = json!({"active": level, "highest": 5, "supported": 5, "stored": level});
     wait_for("the level", || {
         (site.info()["formatLevel"] == expected).then_some(())

@@ -1,7 +1,8 @@
 //! Authorization over HTTP. Source: gateway-api v1 `HTTPAuthConfig`; for `url`, the module `auth_request` of nginx as ingress-nginx uses it.
 
+use api_snapshot::config::CONTROL_HEADERS;
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
+use http::header::{AUTHORIZATION, CONNECTION, CONTENT_LENGTH, EXPECT, HOST, SET_COOKIE};
 use http::{HeaderValue, Request, StatusCode};
 use shard_proxy_table::head::{Headers, Name, Response};
 
@@ -110,12 +111,24 @@ pub(super) fn verdict(
     if head.status != StatusCode::OK && !(allows_any_success && head.status.is_success()) {
         return deny(head.status, head.headers, body);
     }
+    let (is_filter, copies_only_listed) = (options.is_none(), question.filter.copies_only_listed);
+    let mut removed = allowed.to_vec();
+    if copies_only_listed {
+        removed.extend(stated_names(&head.headers));
+    }
+    let nominated = nominated_names(&head.headers);
     sanitize_response(head.status, &mut head.headers);
     let is_copied = |name: Name<'_>| match allowed {
-        [] if options.is_some() => false,
+        _ if is_filter && (is_control(name.as_str()) || is_listed(&nominated, name)) => false,
+        _ if is_listed(allowed, name) => true,
+        // An authorizer can echo headers such as Authorization. The request keeps what it has confirmed.
+        _ if copies_only_listed => {
+            is_listed(&removed, name)
+                && has_same_lines(&question.parts.headers, &head.headers, name)
+        }
         // These describe the body of the authorizer. They would change the meaning of the client's body.
-        [] => !name.as_str().starts_with("content-") && name != SET_COOKIE,
-        _ => is_listed(allowed, name),
+        [] if is_filter => !name.as_str().starts_with("content-") && name != SET_COOKIE,
+        _ => false,
     };
     // Authelia and oauth2-proxy renew their sessions with these.
     let is_for_client = |name: Name<'_>| {
@@ -131,14 +144,57 @@ pub(super) fn verdict(
     });
     let mut changes = Changes {
         response_headers: for_client.collect(),
-        removed: allowed.to_vec(),
         ..Changes::default()
     };
     for (name, value) in head.headers.iter().filter(|(name, _)| is_copied(*name)) {
         changes.removed.push(name.to_string());
         changes.added.append(name, value);
     }
+    changes.removed.append(&mut removed);
     Verdict::Allow(changes)
+}
+
+/// The headers in which an authorizer may have stated something about the client. A backend could
+/// take the client's header of such a name for that of the authorizer.
+fn stated_names(response: &Headers) -> impl Iterator<Item = String> {
+    // In a request and in a response alike, these describe only their own message.
+    let describes_message = |name: &str| {
+        name.starts_with("content-")
+            || matches!(
+                name,
+                "cache-control"
+                    | "date"
+                    | "pragma"
+                    | "priority"
+                    | "traceparent"
+                    | "tracestate"
+                    | "via"
+                    | "x-request-id"
+            )
+    };
+    let names = response.iter().map(|(name, _)| name.to_string());
+    names.filter(move |name| !describes_message(name) && !is_control(name))
+}
+
+/// The lower-case names that `Connection` lists.
+fn nominated_names(response: &Headers) -> Vec<String> {
+    let mut names = Vec::new();
+    for line in response.get_all(CONNECTION) {
+        let line = String::from_utf8_lossy(line.as_bytes());
+        names.extend(line.split(',').map(|name| name.trim().to_ascii_lowercase()));
+    }
+    names
+}
+
+/// Some servers read `_` in a name as `-`.
+fn is_control(name: &str) -> bool {
+    CONTROL_HEADERS.contains(&name.replace('_', "-").as_str())
+}
+
+fn has_same_lines(request: &Headers, response: &Headers, name: Name<'_>) -> bool {
+    let [of_request, of_response] =
+        [request, response].map(|headers| headers.get_all(name).map(|value| value.as_bytes()));
+    of_request.eq(of_response)
 }
 
 fn is_listed(names: &[String], name: Name<'_>) -> bool {
