@@ -68,9 +68,11 @@ pub fn run(
     build_suite(cluster, suite, &mut Progress::new())?;
     let root = fs::canonicalize(&package.root).context("find the checkout")?;
     let folder = root.join("perf/tests/conformance");
+    // A report would list the features of a newer version without their tests.
+    let has_own_tests = suite.tests() == suite;
     // As in the repository of the Gateway API.
     let name = format!("{channel}-{VERSION}-default-report.yaml");
-    let report = match writes_report && only.is_none() {
+    let report = match writes_report && only.is_none() && has_own_tests {
         true => folder.join(format!("reports/{suite}")).join(name),
         false => cluster.state().join("log").join(name),
     };
@@ -80,6 +82,13 @@ pub fn run(
 
     let mut command = cluster.command(cluster.bin().join(suite.program()));
     command.arg(argument("report-output", &report));
+    if !has_own_tests {
+        println!(
+            "conformance: the tests of {} run with the CRDs of {suite}",
+            suite.tests()
+        );
+        command.arg("--allow-crds-mismatch");
+    }
     let passed = run_tests(cluster, command, &folder, only)?;
     println!("conformance: report: {}", report.display());
     Ok(passed)

@@ -107,10 +107,10 @@ enum Task {
             long,
             value_enum,
             default_value_t,
-            default_value_if("ours", "true", "v1.7.0")
+            default_value_if("ours", "true", "v1.7.1")
         )]
         suite: Suite,
-        /// Run our own tests of the features that the suite does not test; by default with the CRDs of v1.7.0
+        /// Run our own tests of the features that the suite does not test; by default with the CRDs of v1.7.1
         #[arg(long, conflicts_with = "channel")]
         ours: bool,
         /// Release channel of the CRDs. The cluster must be new, or have the same one

@@ -17,6 +17,9 @@ pub enum Suite {
     /// Built when it is first needed. This needs Go 1.27, which the go command downloads.
     #[value(name = "v1.7.0")]
     V1_7_0,
+    /// The CRDs and the admission policy of v1.7.1, with the tests of v1.7.0.
+    #[value(name = "v1.7.1")]
+    V1_7_1,
 }
 
 /// A release channel of the Gateway API.
@@ -34,6 +37,7 @@ impl fmt::Display for Suite {
         f.write_str(match self {
             Self::V1_6_3 => "v1.6.3",
             Self::V1_7_0 => "v1.7.0",
+            Self::V1_7_1 => "v1.7.1",
         })
     }
 }
@@ -48,11 +52,20 @@ impl fmt::Display for Channel {
 }
 
 impl Suite {
+    /// The version whose official tests run with its CRDs. The Go module proxy has no version v1.7.1 of
+    /// `sigs.k8s.io/gateway-api/conformance`.
+    pub(crate) const fn tests(self) -> Self {
+        match self {
+            Self::V1_6_3 => Self::V1_6_3,
+            Self::V1_7_0 | Self::V1_7_1 => Self::V1_7_0,
+        }
+    }
+
     /// Name of its program in [`Cluster::bin`].
     pub(crate) const fn program(self) -> &'static str {
         match self {
             Self::V1_6_3 => "conformance.test",
-            Self::V1_7_0 => "conformance-v1.7.0.test",
+            Self::V1_7_0 | Self::V1_7_1 => "conformance-v1.7.0.test",
         }
     }
 
@@ -61,6 +74,7 @@ impl Suite {
         match self {
             Self::V1_6_3 => cluster.crds(),
             Self::V1_7_0 => cluster.home().join("crd-v1.7.0"),
+            Self::V1_7_1 => cluster.home().join("crd-v1.7.1"),
         }
     }
 
@@ -68,7 +82,7 @@ impl Suite {
     pub(crate) fn images(self, cluster: &Cluster) -> PathBuf {
         cluster.home().join(match self {
             Self::V1_6_3 => "suite-images.txt",
-            Self::V1_7_0 => "suite-images-v1.7.0.txt",
+            Self::V1_7_0 | Self::V1_7_1 => "suite-images-v1.7.0.txt",
         })
     }
 }

@@ -183,6 +183,14 @@ const MANIFESTS_V1_7_0: Module = Module {
     ..PLAIN
 };
 
+/// Only the CRDs, the admission policies and the names of the images.
+const MANIFESTS_V1_7_1: Module = Module {
+    name: "gateway-v1.7.1-manifests",
+    files: module_files!("gateway-v1.7.1", "go.mod", "go.sum"),
+    suite: Some(Suite::V1_7_1),
+    ..PLAIN
+};
+
 /// Only built for its conformance run, because it needs newer versions of Go and of the Kubernetes client.
 const SUITE_V1_7_0: Module = Module {
     name: "gateway-v1.7.0",
@@ -208,6 +216,7 @@ pub(crate) fn fetch_manifests(
         // Each cluster has them.
         Suite::V1_6_3 => Ok(()),
         Suite::V1_7_0 => MANIFESTS_V1_7_0.build_if_outdated(cluster, progress),
+        Suite::V1_7_1 => MANIFESTS_V1_7_1.build_if_outdated(cluster, progress),
     }
 }
 
@@ -222,7 +231,7 @@ pub(crate) fn build_suite(
 ) -> anyhow::Result<()> {
     match suite {
         Suite::V1_6_3 => SUITE_V1_6_3.build_if_outdated(cluster, progress),
-        Suite::V1_7_0 => {
+        Suite::V1_7_0 | Suite::V1_7_1 => {
             copy_image_packages(cluster)?;
             SUITE_V1_7_0.build_if_outdated(cluster, progress)
         }

@@ -37,6 +37,32 @@ var HTTPRouteExternalAuth = suite.ConformanceTest{
 				request{url: url + path, headers: token, body: "123456789"}.mustGet(t, 413)
 			})
 		}
+		t.Run("only listed headers are copied, and the client cannot supply the others", func(t *testing.T) {
+			forged := headers{"Authorization": "Bearer tester", "X-User": "forged", "X-Internal-Token": "forged"}
+			for path, user := range map[string]string{"/http": "tester", "/unlisted": ""} {
+				r := request{url: url + path, headers: forged}.mustGet(t, 200)
+				assert.Equal(t, user, r.echo.Headers.Get("X-User"), path)
+				assert.Empty(t, r.echo.Headers["X-Internal-Token"], path)
+			}
+		})
+		t.Run("the class lists the features of v1.7.1", func(t *testing.T) {
+			for _, name := range []features.FeatureName{"HTTPRouteExternalAuth", "HTTPRouteExternalAuthHTTP", "HTTPRouteExternalAuthForwardBody"} {
+				assert.Equal(t, hasSecurityRelease(t, s), s.SupportedFeatures.Has(name), name)
+			}
+		})
+		t.Run("a control header is refused", func(t *testing.T) {
+			route := object(routeKind, "external-auth")
+			patch := `[{"op": "add", "path": "/spec/rules/1/filters/0/externalAuth/http/allowedResponseHeaders", "value": ["Transfer-Encoding"]}]`
+			err := s.Client.Patch(t.Context(), route, client.RawPatch(types.JSONPatchType, []byte(patch)))
+			if hasSecurityRelease(t, s) {
+				require.ErrorContains(t, err, "Transfer-Encoding")
+				return
+			}
+			// Earlier releases have no admission policy for it.
+			require.NoError(t, err)
+			mustHaveConditions(t, s, route, "ResolvedRefs=False/UnsupportedValue")
+			request{url: url + "/unlisted", headers: token}.mustGet(t, 500)
+		})
 		t.Run("a gRPC authorizer changes the query and the response", func(t *testing.T) {
 			r := request{url: url + "/grpc?token=secret&a=1&user=forged", headers: token}.mustGet(t, 200)
 			assert.Equal(t, "/grpc?a=1&user=tester", r.echo.Path)

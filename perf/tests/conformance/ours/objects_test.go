@@ -90,10 +90,19 @@ func addressOf(t *testing.T, s *suite.ConformanceTestSuite, gateway, route strin
 
 // crdVersion returns "v1.6" or "v1.7".
 func crdVersion(t *testing.T, s *suite.ConformanceTestSuite) string {
+	version := bundleVersion(t, s)
+	return version[:strings.LastIndex(version, ".")]
+}
+
+// hasSecurityRelease reports whether the CRDs are of v1.7.1 or later.
+func hasSecurityRelease(t *testing.T, s *suite.ConformanceTestSuite) bool {
+	return crdVersion(t, s) != "v1.6" && bundleVersion(t, s) != "v1.7.0"
+}
+
+func bundleVersion(t *testing.T, s *suite.ConformanceTestSuite) string {
 	crd := object(crdKind, "httproutes.gateway.networking.k8s.io")
 	require.NoError(t, s.Client.Get(t.Context(), client.ObjectKey{Name: crd.GetName()}, crd))
-	version := crd.GetAnnotations()["gateway.networking.k8s.io/bundle-version"]
-	return version[:strings.LastIndex(version, ".")]
+	return crd.GetAnnotations()["gateway.networking.k8s.io/bundle-version"]
 }
 
 func apply(t *testing.T, s *suite.ConformanceTestSuite, file string) {

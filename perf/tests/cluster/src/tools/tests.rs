@@ -62,7 +62,7 @@ fn coredns_has_each_plugin_that_the_cluster_and_the_suites_use() {
     let mut used = plugins_in(include_str!("../../addons/dns.yaml"));
     assert!(used.contains("kubernetes"), "{used:?}");
     for suite in <Suite as clap::ValueEnum>::value_variants() {
-        let module = format!("sigs.k8s.io/gateway-api/conformance@{suite}");
+        let module = format!("sigs.k8s.io/gateway-api/conformance@{}", suite.tests());
         if let Some(folder) = perf_testing::go_module(&module) {
             let plugins =
                 plugins_in(&fs::read_to_string(folder.join("base/manifests.yaml")).unwrap());

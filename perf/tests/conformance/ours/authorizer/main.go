@@ -39,6 +39,7 @@ func check(w http.ResponseWriter, r *http.Request) {
 	}
 	body, _ := io.ReadAll(r.Body)
 	w.Header().Set("X-User", user)
+	w.Header().Set("X-Internal-Token", "only-for-the-gateway")
 	w.Header().Set("X-Checked", fmt.Sprintf("%s %s%s (%s)", r.Method, r.Host, r.URL.RequestURI(), body))
 }
 

@@ -9,6 +9,11 @@ spec:
     - type: ExternalAuth
       externalAuth: {protocol: HTTP, backendRef: {name: authorizer, port: 8080}, http: {path: /check, allowedResponseHeaders: [X-User, X-Checked]}, forwardBody: {maxSize: 8}}
     backendRefs: [{name: infra-backend-v1, port: 8080}]
+  - matches: [{path: {value: /unlisted}}]
+    filters:
+    - type: ExternalAuth
+      externalAuth: {protocol: HTTP, backendRef: {name: authorizer, port: 8080}, http: {path: /check}}
+    backendRefs: [{name: infra-backend-v1, port: 8080}]
   - matches: [{path: {value: /grpc}}]
     filters:
     - type: ExternalAuth
