@@ -334,28 +334,29 @@ impl Translation {
         }
     }
 
-    /// Sets the current time, which must not decrease. The next update reports certificates that have expired. Before the first
-    /// call, none has.
+    /// Sets the current time. The next update reports certificates that have expired, or are valid
+    /// again because the clock has stepped back. Before the first call, none has expired.
     ///
     /// Cost: O(certificates). Call it every few minutes, followed by an update.
     pub fn set_now(&mut self, now: Timestamp) {
         let before = self.cache.now();
         self.cache.set_now(now);
         self.unowned_names.reservations.set_now(now);
-        let has_expired = |group: &ListenerGroup| {
+        let expiry_changed = |group: &ListenerGroup| {
             group.certificates.values().any(|certificate| {
                 let not_after = certificate.not_after;
-                not_after < now.0 && before.is_none_or(|before| not_after >= before.0)
+                (not_after < now.0) != before.is_some_and(|before| not_after < before.0)
             })
         };
         for (key, gateway) in &self.gateways {
-            self.expired
-                .extend(has_expired(&gateway.output.group).then(|| Parent::Gateway(key.clone())));
+            self.expired.extend(
+                expiry_changed(&gateway.output.group).then(|| Parent::Gateway(key.clone())),
+            );
             let sets = gateway
                 .sets
                 .outputs
                 .iter()
-                .filter(|(_, set)| has_expired(&set.group));
+                .filter(|(_, set)| expiry_changed(&set.group));
             self.expired
                 .extend(sets.map(|(key, _)| Parent::ListenerSet(key.clone())));
         }

@@ -193,6 +193,12 @@ fn an_expired_certificate_is_served_and_reported() {
             .is_empty(),
         "it is reported once"
     );
+    // The clock was ahead.
+    fixture.translation.set_now(Timestamp(not_after));
+    fixture
+        .translation
+        .update(&fixture.index, Default::default());
+    assert!(fixture.listener("tls", types::DEGRADED).is_none());
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The CA of an installation.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -50,7 +51,7 @@ impl Authority {
             source,
         };
         let key = KeyPair::generate().map_err(issue)?;
-        let mut params = params("shardway ca", CA_LIFETIME);
+        let mut params = params("shardway ca", from_now(CA_LIFETIME));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let certificate = params.self_signed(&key).map_err(issue)?;
@@ -117,26 +118,26 @@ impl Authority {
         let request = CertificateSigningRequestDer::from(request);
         let request =
             CertificateSigningRequestParams::from_der(&request).map_err(IdentityError::Request)?;
-        let certificate = self.sign(&request.public_key, identity, self.lifetime)?;
+        let certificate = self.sign(&request.public_key, identity, from_now(self.lifetime))?;
         Ok(certificate.der().clone())
     }
 
     /// Issues a certificate with a new key and the default lifetime.
     pub(crate) fn issue(&self, identity: Identity) -> Result<CertifiedKey<KeyPair>, IdentityError> {
-        self.issue_for(identity, self.lifetime)
+        self.issue_for(identity, from_now(self.lifetime))
     }
 
     /// Issues a certificate with a new key.
     pub(crate) fn issue_for(
         &self,
         identity: Identity,
-        lifetime: Duration,
+        validity: Range<SystemTime>,
     ) -> Result<CertifiedKey<KeyPair>, IdentityError> {
         let signing_key = KeyPair::generate().map_err(|source| IdentityError::Issue {
             subject: identity.to_string(),
             source,
         })?;
-        let cert = self.sign(&signing_key, identity, lifetime)?;
+        let cert = self.sign(&signing_key, identity, validity)?;
         Ok(CertifiedKey { cert, signing_key })
     }
 
@@ -155,13 +156,13 @@ impl Authority {
         &self,
         key: &impl PublicKeyData,
         identity: Identity,
-        lifetime: Duration,
+        validity: Range<SystemTime>,
     ) -> Result<Certificate, IdentityError> {
         let issue = |source| IdentityError::Issue {
             subject: identity.to_string(),
             source,
         };
-        let mut params = params(&identity.to_string(), lifetime);
+        let mut params = params(&identity.to_string(), validity);
         let uri = identity.uri().as_str().try_into().map_err(issue)?;
         params.subject_alt_names = vec![SanType::URI(uri)];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
@@ -234,14 +235,19 @@ fn parse_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Identit
     }
 }
 
-fn params(common_name: &str, lifetime: Duration) -> CertificateParams {
+/// Returns the validity of a certificate that is issued now.
+fn from_now(lifetime: Duration) -> Range<SystemTime> {
+    let now = SystemTime::now();
+    now - CLOCK_SKEW..now + lifetime
+}
+
+fn params(common_name: &str, validity: Range<SystemTime>) -> CertificateParams {
     let mut params = CertificateParams::default();
     let mut subject = DistinguishedName::new();
     subject.push(DnType::CommonName, common_name);
     params.distinguished_name = subject;
-    let now = SystemTime::now();
-    params.not_before = (now - CLOCK_SKEW).into();
-    params.not_after = (now + lifetime).into();
+    params.not_before = validity.start.into();
+    params.not_after = validity.end.into();
     params
 }
 
@@ -256,7 +262,7 @@ mod tests {
     fn only_the_public_key_of_a_request_is_used() {
         let authority = Authority::generate().unwrap();
         let key = KeyPair::generate().unwrap();
-        let mut params = params("operator-0", LIFETIME);
+        let mut params = params("operator-0", from_now(LIFETIME));
         params.subject_alt_names = vec![SanType::DnsName(OPERATOR_NAME.try_into().unwrap())];
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let request = params.serialize_request(&key).unwrap();

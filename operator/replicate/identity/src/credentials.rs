@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use api_certificate::{renewal, validity};
+use api_certificate::{CLOCK_CHECK_INTERVAL, renewal, time_to_renewal, validity};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::{Chain, names};
 use parking_lot::RwLock;
@@ -18,8 +18,6 @@ use crate::tls::TlsBuilder;
 use crate::verifier::{Admission, ClientVerifier};
 use crate::{Authority, Connection, Identity, IdentityError, OPERATOR_NAME, Remote};
 
-/// Longest time between two checks of the clock. The clock can jump, for example while a machine is suspended.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Shortest time between two renewals, also after a failure.
 const RENEWAL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
@@ -37,6 +35,7 @@ struct Shared {
 
 /// The current certificate and its TLS configurations.
 pub(crate) struct Current {
+    issued_at: SystemTime,
     renew_at: SystemTime,
     not_after: SystemTime,
     ca_not_after: Option<SystemTime>,
@@ -48,8 +47,8 @@ pub(crate) struct Current {
 }
 
 impl Credentials {
-    /// Issues a certificate for `identity` and starts a task that renews it after half of its lifetime and whenever the CA
-    /// changes. The task ends when the last clone is dropped.
+    /// Issues a certificate for `identity` and starts a task that renews it after half of its lifetime, when the CA
+    /// changes, and when the clock steps back. The task ends when the last clone is dropped.
     ///
     /// # Errors
     /// [`IdentityError`] if the first certificate cannot be issued.
@@ -71,7 +70,7 @@ impl Credentials {
                 };
                 let ca_changed = tokio::select! {
                     changed = ca_changes.changed() => changed.is_ok(),
-                    () = tokio::time::sleep(wait.clamp(RENEWAL_INTERVAL_MIN, CHECK_INTERVAL)) => false,
+                    () = tokio::time::sleep(wait.clamp(RENEWAL_INTERVAL_MIN, CLOCK_CHECK_INTERVAL)) => false,
                 };
                 let Some(shared) = shared.upgrade() else {
                     return;
@@ -178,6 +177,7 @@ impl Source for Shared {
 
 impl Current {
     fn issue(authority: &Authority, identity: Identity) -> Result<Self, IdentityError> {
+        let issued_at = SystemTime::now();
         let issued = authority.issue(identity)?;
         let certificate: CertificateDer<'static> = issued.cert.der().clone();
         let (_, not_after) =
@@ -186,7 +186,8 @@ impl Current {
         let tls = TlsBuilder::new(vec![certificate], key.into(), &authority.trust_bundle())?;
         let shard_verifier = tls.verifier(Admission::Everyone)?;
         Ok(Self {
-            renew_at: renewal(SystemTime::now(), not_after),
+            issued_at,
+            renew_at: renewal(issued_at, not_after),
             not_after,
             ca_not_after: authority.current().not_after,
             client: tls.client()?,
@@ -197,8 +198,7 @@ impl Current {
     }
 
     fn renew_in(&self) -> Duration {
-        let left = self.renew_at.duration_since(SystemTime::now());
-        left.unwrap_or_default()
+        time_to_renewal(self.issued_at, self.renew_at, SystemTime::now())
     }
 }
 

@@ -16,13 +16,14 @@ use crate::files::{file_error, read, write_private};
 use crate::{Authority, Identity, IdentityError};
 
 /// Lifetime of a shard's certificate. It is longer than [`LIFETIME`](crate::LIFETIME) because only a restart of the operator
-/// renews these files.
+/// renews these files. For the same reason, they are valid as long into the past: the clock can
+/// step back.
 const FILE_LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 
 /// Opens the CA in `folder` and issues a certificate for each of `shards` shards.
 ///
 /// Creates the folder and the CA if they are missing. Replaces a certificate if its key does not match, if another CA signed
-/// it, or if less than half of its lifetime is left. Replicas on one machine can share the folder: a lock file ensures that
+/// it, if it is not valid yet, or if less than half of its lifetime is left. Replicas on one machine can share the folder: a lock file ensures that
 /// only one of them writes at a time.
 ///
 /// # Errors
@@ -45,7 +46,9 @@ pub fn open(folder: &Path, shards: u32) -> Result<Authority, IdentityError> {
         let pem = folder.join(format!("{shard}.pem"));
         let key = folder.join(format!("{shard}.key"));
         if !is_current(&authority, &pem, &key) {
-            let issued = authority.issue_for(Identity::Shard(shard), FILE_LIFETIME)?;
+            let now = SystemTime::now();
+            let valid = now - FILE_LIFETIME..now + FILE_LIFETIME;
+            let issued = authority.issue_for(Identity::Shard(shard), valid)?;
             write_private(&key, &issued.signing_key.serialize_pem())?;
             write_private(&pem, &issued.cert.pem())?;
         }
@@ -65,20 +68,22 @@ pub(crate) fn write_ca(authority: &Authority, folder: &Path) -> Result<(), Ident
     write_private(&folder.join("ca.pem"), &authority.trust_bundle_pem())
 }
 
-/// Whether the certificate can stay: it matches its key, `authority` signed it, and more than half of its lifetime is left.
+/// Whether the certificate can stay: it matches its key, `authority` signed it, it is
+/// valid already, and more than half of its lifetime is left.
 fn is_current(authority: &Authority, pem: &Path, key: &Path) -> bool {
     let key = fs::read_to_string(key).map(|key| KeyPair::from_pem(&key));
     let certificate = fs::read(pem).map(|pem| CertificateDer::from_pem_slice(&pem));
     let (Ok(Ok(key)), Ok(Ok(certificate))) = (key, certificate) else {
         return false;
     };
-    let Some((_, not_after)) = validity(&certificate) else {
+    let Some((not_before, not_after)) = validity(&certificate) else {
         return false;
     };
     let matches = x509_parser::parse_x509_certificate(&certificate)
         .is_ok_and(|(_, parsed)| parsed.public_key().raw == key.subject_public_key_info());
     matches
         && authority.has_signed(&certificate)
+        && not_before <= SystemTime::now()
         && SystemTime::now() + FILE_LIFETIME / 2 < not_after
 }
 
@@ -130,6 +135,26 @@ mod tests {
         assert_ne!(replaced.trust_bundle_pem(), authority.trust_bundle_pem());
         assert!(are_current(&replaced));
         assert_ne!(fs::read(path("shard-1.pem")).unwrap(), pem);
+    }
+
+    #[test]
+    fn a_certificate_from_the_future_is_replaced_by_one_that_survives_a_step_back() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, now) = (folder.path().join("shard-0.pem"), SystemTime::now());
+        let future = now + Duration::from_hours(1)..now + FILE_LIFETIME;
+        let authority = open(folder.path(), 1).unwrap();
+        let issued = authority
+            .issue_for(Identity::Shard(ShardId(0)), future)
+            .unwrap();
+        fs::write(
+            path.with_extension("key"),
+            issued.signing_key.serialize_pem(),
+        )
+        .unwrap();
+        fs::write(&path, issued.cert.pem()).unwrap();
+        open(folder.path(), 1).unwrap();
+        let certificate = CertificateDer::from_pem_file(&path).unwrap();
+        assert!(validity(&certificate).unwrap().0 < now - Duration::from_hours(24));
     }
 
     #[tokio::test]

@@ -97,7 +97,7 @@ impl Login {
         }
         let session = self.cookies.open::<Session>(&SESSION, "", request);
         let mut session = session
-            .filter(|session| session.ends_at > now())
+            .filter(|session| is_running(session.ends_at, SESSION_SECONDS))
             .ok_or_else(|| Failure::unauthenticated("log in"))?;
         if let Some(oidc) = &self.oidc
             && session
@@ -204,6 +204,15 @@ async fn log_out(
         cookie::remove(&SESSION, "", &request, &mut response);
     }
     Ok((response, Json(json!({}))))
+}
+
+/// Whether something with a lifetime in seconds has begun and not ended. One that began with a clock
+/// that was far ahead would last longer by that offset.
+fn is_running(ends_at: u64, lifetime: u64) -> bool {
+    /// The clocks of two replicas can differ.
+    const SKEW_SECONDS: u64 = 300;
+    let now = now();
+    now < ends_at && ends_at <= now + lifetime + SKEW_SECONDS
 }
 
 fn now() -> u64 {

@@ -1,10 +1,10 @@
 //! The shard's certificate with its key, and its file.
 
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use api_atomic_file::write_private;
-use api_certificate::{renewal, validity};
+use api_certificate::{renewal, time_to_renewal, validity};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rcgen::{CertificateParams, KeyPair};
@@ -20,8 +20,9 @@ pub(super) struct ShardCertificate {
     key: PrivatePkcs8KeyDer<'static>,
     /// End of its validity.
     pub(super) not_after: SystemTime,
+    issued: SystemTime,
     /// Time to request a new one.
-    pub(super) renew_at: SystemTime,
+    renew_at: SystemTime,
 }
 
 /// A key with the request for its certificate.
@@ -62,8 +63,14 @@ impl ShardCertificate {
             chain,
             key,
             not_after,
+            issued,
             renew_at: renewal(issued, not_after),
         })
+    }
+
+    /// Returns the time until a new one must be requested.
+    pub(super) fn renew_in(&self) -> Duration {
+        time_to_renewal(self.issued, self.renew_at, SystemTime::now())
     }
 
     /// Whether it is valid now, by this machine's clock.

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use api::Backoff;
+use api_certificate::CLOCK_CHECK_INTERVAL;
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::{Chain, names};
 use api_wire::identity::SignRequest;
@@ -20,14 +21,12 @@ use super::connect::{StreamError, TlsTo, connect};
 use super::operators::Operators;
 use super::tls::{certificates, client, read};
 
-/// Longest interval between two checks of the clock.
-const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// Delay after a failed request. It grows with each round of all operators.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(5));
 /// Shortest interval between two renewals, in case operators reject the certificates that they sign.
 const RENEWED_EVERY: Duration = Duration::from_secs(1);
-/// Time limit for one request. The operator can need a response of the API server.
-const SIGN_WITHIN: Duration = Duration::from_secs(15);
+/// Time limit for one request. The operator can wait 25 s for the API server.
+const SIGN_WITHIN: Duration = Duration::from_secs(30);
 /// How long a delta stream waits for the first certificate.
 const FIRST_WITHIN: Duration = Duration::from_secs(5);
 /// Minimum interval of the warning that no certificate can be renewed.
@@ -128,13 +127,12 @@ impl Certificates {
     async fn due(&self) {
         loop {
             let current = self.current.borrow().clone();
-            let at = current.map(|current| current.renew_at);
-            let left = at.and_then(|at| at.duration_since(SystemTime::now()).ok());
+            let left = current.map(|current| current.renew_in());
             let Some(left) = left.filter(|left| !left.is_zero()) else {
                 return;
             };
             tokio::select! {
-                () = tokio::time::sleep(left.min(CHECK_EVERY)) => {}
+                () = tokio::time::sleep(left.min(CLOCK_CHECK_INTERVAL)) => {}
                 () = self.rejected.notified() => return,
             }
         }

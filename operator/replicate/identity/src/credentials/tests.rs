@@ -94,6 +94,21 @@ async fn a_certificate_is_renewed_before_it_expires() {
     assert_eq!(client, Some(Identity::Operator(0)));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_certificate_is_renewed_soon_after_the_clock_steps_back() {
+    let (authority, identity) = (
+        Arc::new(Authority::generate().unwrap()),
+        Identity::Operator(0),
+    );
+    let credentials = Credentials::renewing(Arc::clone(&authority), identity).unwrap();
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let mut ahead = Current::issue(&authority, identity).unwrap();
+    ahead.issued_at += Duration::from_hours(2);
+    *credentials.0.current.write() = Arc::new(ahead);
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert_eq!(credentials.0.renewals.load(Ordering::Relaxed), 1);
+}
+
 #[tokio::test]
 async fn a_ca_is_rotated_without_an_interruption() {
     let (old, new) = (

@@ -219,9 +219,9 @@ pub(super) async fn callback(
     let (returned, mut response) = (parameter("state").unwrap_or_default(), HeaderMap::new());
     let id = returned.get(..ID_LENGTH).unwrap_or_default();
     let pending = login.cookies.open::<Pending>(&PENDING_LOGIN, id, &request);
-    let Some(pending) =
-        pending.filter(|pending| pending.state == returned && pending.ends_at > now())
-    else {
+    let Some(pending) = pending.filter(|pending| {
+        pending.state == returned && super::is_running(pending.ends_at, LOGIN_SECONDS)
+    }) else {
         return Ok((
             response,
             refuse(("expired", "the browser has no cookie of this login".into())),

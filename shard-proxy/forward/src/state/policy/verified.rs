@@ -92,7 +92,8 @@ impl<T> VerifiedCache<T> {
 
 impl<T> Entry<T> {
     fn is_valid(&self, now: u64) -> bool {
-        now < self.verified.until
+        // After the clock steps back, `until` would be too far away.
+        (self.used_at..self.verified.until).contains(&now)
             && self
                 .verified
                 .by
@@ -104,6 +105,23 @@ impl<T> Entry<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_entry_ends_when_the_clock_steps_back() {
+        let (cache, digest) = (VerifiedCache::new(), blake3::hash(b""));
+        let verified = Verified {
+            value: Arc::new(()),
+            by: None,
+            until: u64::MAX,
+            bytes: 0,
+        };
+        cache.insert(TenantId::Namespace("a".into()), "a", digest, verified);
+        assert!(cache.find(&digest).is_some());
+        for entry in cache.entries.borrow_mut().values_mut() {
+            entry.used_at += 7200;
+        }
+        assert!(cache.find(&digest).is_none());
+    }
 
     #[test]
     fn a_namespace_leaves_room_for_others_and_ended_entries_are_freed() {
