@@ -315,7 +315,7 @@ roles:
   create: true
 
 # Namespaces that the operator watches. Empty: all. With a list, the operator gets permissions for namespaced objects only in these
-# namespaces, from Roles instead of a ClusterRole.
+# namespaces, from Roles instead of a ClusterRole. Up to 50 are supported: each adds about 20 watches for each replica.
 # List the namespace of the release too if its policies refer to Secrets, ConfigMaps or Services.
 namespaces: []
 

@@ -20,8 +20,6 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::replica::Members;
 
-/// Time for the API server to return this pod.
-const PERMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for the pipeline to restore a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(120);
 const PATHS: [&str; 4] = [
@@ -84,8 +82,7 @@ impl AdminActions {
         let Some((pods, name)) = &self.pod else {
             return Ok(std::fs::read_to_string(self.data.join(PERMIT_FILE)).ok());
         };
-        let pod = tokio::time::timeout(PERMIT_TIMEOUT, pods.get(name)).await;
-        let pod = pod.map_err(|_| "the API server does not answer the operator")?;
+        let pod = pods.get(name).await;
         let pod = pod.map_err(|error| format!("read the pod {name}: {}", Chain(&error)))?;
         Ok(pod.annotations().get(PERMIT_ANNOTATION).cloned())
     }

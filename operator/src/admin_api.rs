@@ -40,6 +40,7 @@ use crate::deprecated::with_aliases;
 pub(crate) struct AdminApi {
     /// In a cluster.
     pub(crate) health: Option<Arc<ApiServerHealth>>,
+    pub(crate) sink: operator_pipeline::Sink,
     pub(crate) info: Value,
     pub(crate) state: ReplicatedState,
     pub(crate) node: Arc<dyn Log<Output>>,

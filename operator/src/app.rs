@@ -70,7 +70,7 @@ impl App {
 
         // Identity: certificates of this replica.
         let source = Opened::open(&config).await?;
-        let client = source.client().cloned();
+        let client = source.client();
         let pool = config.pool_key()?;
         if let (Some(client), Some(pool), Some(set)) = (&client, &pool, config.stateful_set()) {
             let created = owner_refs::Created {
@@ -220,6 +220,7 @@ impl App {
 
         let admin_api = AdminApi {
             health,
+            sink: sink.clone(),
             info,
             state,
             node: Arc::clone(&node),

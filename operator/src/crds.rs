@@ -10,9 +10,10 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, ResourceExt};
+use tokio::time::timeout;
 
-/// Time for all CRDs. The Job of the hook repeats a failed run.
-const TIMEOUT: Duration = Duration::from_secs(60);
+/// Time for one CRD: a write, a list and a watch. The Job of the hook repeats a failed run.
+const TIMEOUT: Duration = operator_kubernetes::REQUEST_TIMEOUT.saturating_mul(3);
 
 /// Changes the CRDs of the group shardway.dev in the cluster.
 #[derive(Debug, Clone, Copy, Parser)]
@@ -28,11 +29,7 @@ pub(crate) fn main() -> anyhow::Result<()> {
     // The word `crds` takes the place of the name of the program.
     let command = Command::parse_from(std::env::args_os().skip(1));
     let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
-    runtime.block_on(async {
-        tokio::time::timeout(TIMEOUT, run(command))
-            .await
-            .context("wait for the API server")?
-    })
+    runtime.block_on(run(command))
 }
 
 #[allow(clippy::print_stdout)] // the output of the command
@@ -41,9 +38,18 @@ async fn run(command: Command) -> anyhow::Result<()> {
     for crd in api_pool::crds() {
         let name = crd.name_any();
         let (result, verb, done) = match command {
-            Command::Apply => (apply(&api, &crd).await, "apply", "applied"),
-            Command::Delete => (delete(&api, &name).await, "delete", "deleted"),
+            Command::Apply => (
+                timeout(TIMEOUT, apply(&api, &crd)).await,
+                "apply",
+                "applied",
+            ),
+            Command::Delete => (
+                timeout(TIMEOUT, delete(&api, &name)).await,
+                "delete",
+                "deleted",
+            ),
         };
+        let result = result.context("wait for the API server").flatten();
         result.with_context(|| format!("{verb} CustomResourceDefinition {name}"))?;
         println!("CustomResourceDefinition {name} {done}");
     }

@@ -195,17 +195,15 @@ async fn follow_members(
     restart::without_log(&data, is_wanted).await;
 }
 
-/// Interval at which the StatefulSet is read.
+/// Pause between two reads of the StatefulSet.
 const SCALE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Follows the desired number of replicas in the StatefulSet, which may change after this process was started.
 async fn follow_scale(sets: Api<StatefulSet>, set: String, replicas: watch::Sender<u64>) {
-    let mut every = tokio::time::interval(SCALE_INTERVAL);
-    every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    loop {
-        every.tick().await;
+    for pause in std::iter::once(Duration::ZERO).chain(std::iter::repeat(SCALE_INTERVAL)) {
+        tokio::time::sleep(pause).await;
         // Without an answer, the last number stays in effect.
-        let Ok(Ok(found)) = tokio::time::timeout(SCALE_INTERVAL, sets.get(&set)).await else {
+        let Ok(found) = sets.get(&set).await else {
             continue;
         };
         let wanted = found.spec.and_then(|spec| spec.replicas);

@@ -17,8 +17,7 @@ use crate::config::{Config, SourceSpec};
 /// A configured source that was not read yet.
 pub(crate) enum Opened {
     Dir(Box<DirSource>),
-    /// The client is for certificates, members and Events, which need no lease.
-    Kube(Client, ApiServer),
+    Kube(ApiServer),
 }
 
 /// Where objects come from and where their statuses go.
@@ -41,25 +40,19 @@ impl Opened {
                 }
                 Self::Dir(Box::new(source))
             }
-            SourceSpec::Kube => Self::Kube(
-                operator_kubernetes::client().await?,
-                ApiServer::infer().await?,
-            ),
+            SourceSpec::Kube => Self::Kube(ApiServer::infer().await?),
         })
     }
 
-    /// The client of the API server.
-    pub(crate) fn client(&self) -> Option<&Client> {
-        match self {
-            Self::Dir(_) => None,
-            Self::Kube(client, _) => Some(client),
-        }
+    /// The client for certificates and members, which need no lease.
+    pub(crate) fn client(&self) -> Option<Client> {
+        self.api_server().map(ApiServer::client)
     }
 
     pub(crate) fn api_server(&self) -> Option<&ApiServer> {
         match self {
             Self::Dir(_) => None,
-            Self::Kube(_, server) => Some(server),
+            Self::Kube(server) => Some(server),
         }
     }
 
@@ -99,7 +92,7 @@ impl Opened {
                     metrics: Vec::new(),
                 })
             }
-            Self::Kube(client, server) => {
+            Self::Kube(server) => {
                 let settings = operator_kubernetes::Settings {
                     namespaces: config.namespaces.clone(),
                     pool,
@@ -107,11 +100,12 @@ impl Opened {
                 };
                 let source = KubeSource::start(server.clone(), &settings);
                 let replica = config.pod_name.clone().unwrap_or_default();
-                let events = EventRecorder::start(client, &replica, tenants.clone());
+                let events = EventRecorder::start(server.client(), &replica, tenants.clone());
                 let writer = StatusWriter::default()
                     .with_schemas(source.schemas())
                     .with_recent(source.recent_statuses())
-                    .with_tenants(tenants);
+                    .with_tenants(tenants)
+                    .with_events(events.clone());
 
                 let metrics = vec![writer.metrics(), events.metrics()];
                 let statuses: Arc<RwLock<Statuses>> = Arc::default();
@@ -121,7 +115,7 @@ impl Opened {
                         server,
                         status_writer: writer.clone(),
                     }),
-                    sink: Sink::Kube(writer.with_events(events)),
+                    sink: Sink::Kube(writer),
                     statuses,
                     metrics,
                 })

@@ -20,8 +20,6 @@ pub(crate) use self::pods::{OPERATOR_PODS, Pods, SHARD_PODS};
 
 /// Time to connect to the API server.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The API server ends a request after 60 s. Admission can need most of that time.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(65);
 
 #[derive(Clone)]
 pub(crate) struct Cluster {
@@ -52,7 +50,7 @@ impl Cluster {
         );
         Ok(Self {
             server: format!("{scheme}://{}{path}", address.unwrap_or_default()).into(),
-            client: operator_kubeconfig::client(config)?,
+            client: operator_kubeconfig::client(config, "shardway-cli")?,
             namespace: namespace.map(str::to_owned),
             pods: Arc::default(),
         })
@@ -92,7 +90,7 @@ impl Cluster {
             }
         };
         let request = request.body(body.map(Value::to_string).unwrap_or_default().into_bytes())?;
-        let answer = tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await?;
+        let answer = in_time(self.client.request(request)).await?;
         answer.map_err(lists::readable)
     }
 
@@ -127,7 +125,7 @@ impl Cluster {
 
     /// Sends any request. A refusal is a [`Refusal`].
     pub(crate) async fn send(&self, request: http::Request<Vec<u8>>) -> anyhow::Result<Value> {
-        match tokio::time::timeout(3 * TIMEOUT, self.client.request(request)).await? {
+        match in_time(self.client.request(request)).await? {
             Err(kube::Error::Api(status)) => {
                 let code = http::StatusCode::from_u16(status.code)?;
                 Err(Refusal::read(code, &serde_json::to_value(status)?).into())
@@ -151,10 +149,22 @@ impl Cluster {
             let body = serde_json::from_slice(&body.collect_bytes().await?);
             Ok((head.status, body.unwrap_or_default()))
         };
-        tokio::time::timeout(REQUEST_TIMEOUT, exchange).await?
+        in_time(exchange).await?
     }
 
     pub(crate) fn lists(&self) -> Lists {
         Lists::new(self.client.clone())
     }
+}
+
+/// Waits for a request as long as the API server can work on it.
+async fn in_time<T>(request: impl Future<Output = T>) -> anyhow::Result<T> {
+    let limit = operator_kubeconfig::REQUEST_TIMEOUT;
+    let answer = tokio::time::timeout(limit, request).await;
+    answer.map_err(|_| {
+        anyhow::anyhow!(
+            "the API server has not answered within {} s",
+            limit.as_secs()
+        )
+    })
 }

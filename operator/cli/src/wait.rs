@@ -235,8 +235,14 @@ impl<'w> Waiting<'w> {
             None => Source::Folder(Folder::new(client)),
         };
         let mut explain_at = Some(Instant::now() + EXPLAIN_AFTER);
+        // The only check must not fail because the API server is slow.
+        let check_time = if client.cluster().is_some() && Instant::now() >= end {
+            operator_kubeconfig::REQUEST_TIMEOUT
+        } else {
+            CHECK_TIMEOUT_MIN
+        };
         while !self.objects.is_empty() {
-            let limit = end.max(Instant::now() + CHECK_TIMEOUT_MIN);
+            let limit = end.max(Instant::now() + check_time);
             let checked =
                 tokio::time::timeout_at(limit.into(), Box::pin(self.check(&mut source))).await;
             // Failed requests are repeated.

@@ -14,7 +14,7 @@ use operator_planner::Location;
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 
-/// How long a new leader waits for the first list of EndpointSlices. It may lack the right for a namespace.
+/// How long a new leader waits for the first list of EndpointSlices from a fast API server. It may lack the right for a namespace.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a shard from a lost history waits for the other shards, whose addresses must not be given away either.
@@ -32,11 +32,12 @@ impl Pipeline {
         let began = Instant::now();
         let served = loop {
             let served = services.service_controller.served(gateways.clone()).await;
+            let limit = self
+                .api
+                .as_ref()
+                .map_or(LIST_TIMEOUT, |api| api.server.allowance(LIST_TIMEOUT));
             // Otherwise, the watches have caught up with the last commit.
-            if !is_new_history
-                || served.iter().all(Option::is_some)
-                || began.elapsed() >= LIST_TIMEOUT
-            {
+            if !is_new_history || served.iter().all(Option::is_some) || began.elapsed() >= limit {
                 break served;
             }
             tokio::time::sleep(LIST_INTERVAL).await;

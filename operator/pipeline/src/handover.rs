@@ -72,6 +72,9 @@ pub async fn run(
             .as_ref()
             .map_or(0, |health| health.server.catch_up_progress());
         timer.note_progress(progress, start.elapsed());
+        timer.extra_time = health.as_ref().map_or(Duration::ZERO, |health| {
+            health.server.allowance(Duration::ZERO)
+        });
         if timer.is_due(leads, problem.is_some(), start.elapsed()) {
             // All followers may have missed the same changes. A new process treats these objects as unread, and can lead.
             if let Some(watch) = health
@@ -97,6 +100,8 @@ struct TransferTimer {
     last_problem: Duration,
     /// The last value of the progress, and when it changed.
     progress: (u64, Duration),
+    /// Time that a slow API server adds to a catch-up. Another replica would send all requests again.
+    extra_time: Duration,
 }
 
 impl TransferTimer {
@@ -119,7 +124,7 @@ impl TransferTimer {
         }
         let since = *self.since.get_or_insert(now);
         let stalled_since = self.progress.1.clamp(since, since + CATCH_UP_TIME_MAX);
-        let is_due = now >= stalled_since + TRANSFER_DELAY.delay(self.handovers);
+        let is_due = now >= stalled_since + TRANSFER_DELAY.delay(self.handovers) + self.extra_time;
         if is_due {
             self.handovers += 1;
             self.since = None;
@@ -148,6 +153,16 @@ mod tests {
         // A catch-up that ends after the term does not shorten the next term.
         assert_eq!(handovers(false, false, 312..320), [0; 0]);
         assert_eq!(handovers(true, true, 320..331), [330]);
+    }
+
+    #[test]
+    fn a_leader_with_a_slow_api_server_gets_more_time() {
+        let mut timer = TransferTimer {
+            extra_time: Duration::from_secs(28),
+            ..TransferTimer::default()
+        };
+        let due = (0..100).find(|second| timer.is_due(true, true, Duration::from_secs(*second)));
+        assert_eq!(due, Some(33));
     }
 
     #[test]

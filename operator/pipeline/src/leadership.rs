@@ -17,7 +17,7 @@ use crate::proposer::Cause;
 use crate::services::GatewayServices;
 use crate::source::Source;
 
-/// How long the start waits for the ShardPool.
+/// How long the start waits for the ShardPool, if the API server is fast.
 const POOL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval at which a new leader checks its watches.
 const CATCH_UP_INTERVAL: Duration = Duration::from_millis(10);
@@ -53,12 +53,17 @@ impl Pipeline {
 
     /// Waits for the ShardPool. Gateways that are placed without its size would have to move at once.
     pub(crate) async fn read_pool(&mut self) {
-        let Some(services) = &mut self.services else {
+        let (Some(services), Some(api)) = (&mut self.services, &self.api) else {
             return;
         };
-        match tokio::time::timeout(POOL_TIMEOUT, services.read_pool()).await {
-            Ok(Some(spec)) => self.pool_changed(&spec),
-            _ => tracing::warn!(
+        let spec = tokio::select! {
+            biased;
+            spec = services.read_pool() => spec,
+            () = api.server.sleep_allowance(POOL_TIMEOUT) => None,
+        };
+        match spec {
+            Some(spec) => self.pool_changed(&spec),
+            None => tracing::warn!(
                 "no ShardPool found; committed Gateways stay where they are, new ones are placed on two shards"
             ),
         }

@@ -30,6 +30,14 @@ struct Unwritten {
 }
 
 impl Sink {
+    /// Returns the writes to the API server that fail.
+    pub fn problems(&self) -> Vec<operator_objects::Problem> {
+        match self {
+            Self::Folder(_) => Vec::new(),
+            Self::Kube(writer) => writer.problems(),
+        }
+    }
+
     async fn write(&self, changes: Vec<operator_status::Change>) -> Unwritten {
         match self {
             Self::Folder(folder) => {

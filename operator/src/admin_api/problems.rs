@@ -31,12 +31,19 @@ impl AdminApi {
             identity: None,
         };
         let mut problems = Vec::from_iter(self.installation_problems().map(error));
+        let of_api_server = self.api_server_problems();
         let overview = self.overview.read();
-        problems.extend(overview.problems.iter().map(|problem| Problem {
-            message: problem.to_string(),
-            error: problem.is_error,
-            identity: problem.identity(),
-        }));
+        problems.extend(
+            overview
+                .problems
+                .iter()
+                .chain(&of_api_server)
+                .map(|problem| Problem {
+                    message: problem.to_string(),
+                    error: problem.is_error,
+                    identity: problem.identity(),
+                }),
+        );
         let statuses = self.statuses.read();
         let defects =
             defects(&overview, &statuses).map(|(object, message)| (object, message.clone()));
@@ -99,6 +106,7 @@ impl AdminApi {
             (vec![of(None, note, false)], Vec::new())
         });
         all.extend(of_traffic_and_certificates);
+        let of_api_server = self.api_server_problems();
         let (overview, statuses) = (self.overview.read(), self.statuses.read());
         let is_visible = |object: Option<&ObjectKey>| {
             let namespaced = object.filter(|of| !of.namespace.is_empty());
@@ -107,6 +115,7 @@ impl AdminApi {
         let manifests = overview
             .problems
             .iter()
+            .chain(&of_api_server)
             .filter(|problem| is_visible(problem.object.as_ref()));
         all.extend(manifests.map(|problem| ObjectProblem {
             location: problem.origin.as_ref().map(ToString::to_string),
@@ -163,6 +172,18 @@ impl AdminApi {
         let failures = connected.flat_map(|shard| shard.load.usage.issuer_failures.clone());
         let by_namespace = BTreeMap::from_iter(failures.map(|one| (one.namespace.clone(), one)));
         by_namespace.into_values().collect()
+    }
+
+    /// Returns the failed writes of statuses and Events, and a note if the API server is overloaded.
+    fn api_server_problems(&self) -> Vec<operator_objects::Problem> {
+        let overload = self.health.as_ref().and_then(|health| health.overload());
+        let note = overload.map(|message| operator_objects::Problem {
+            origin: None,
+            object: None,
+            message,
+            is_error: false,
+        });
+        note.into_iter().chain(self.sink.problems()).collect()
     }
 
     fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {

@@ -126,6 +126,11 @@ impl Connector for Pod {
             Ok(Link::new(stream, Forwarding(forwarder)))
         })
     }
+
+    /// A fixed minute would delay each command while the node of one pod is down.
+    fn extra_time(&self) -> Duration {
+        2 * self.pods.latency
+    }
 }
 
 impl fmt::Display for Pod {

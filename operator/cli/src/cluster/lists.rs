@@ -19,6 +19,8 @@ use crate::query::{Detail, Id, Objects, Query};
 const PAGE: &str = "500";
 /// The server ends a watch after this number of seconds, before a proxy or the client closes it as idle.
 const WATCH_SECONDS: &str = "240";
+/// A watch that is silent for longer has lost its connection, because the server would have ended it.
+const SILENCE_MAX: Duration = Duration::from_secs(250);
 /// Pause between two watches of one list.
 const WATCH_PAUSE: Duration = Duration::from_millis(200);
 
@@ -102,8 +104,11 @@ impl Lists {
             ];
             let path = collection(query, &position.api_version, &parameters);
             let request = request(&path, query, "PartialObjectMetadata")?;
-            let mut events = pin!(self.0.request_events::<Value>(request).await?);
-            while let Some(event) = events.next().await {
+            let mut events = pin!(super::in_time(self.0.request_events::<Value>(request)).await??);
+            while let Some(event) = tokio::time::timeout(SILENCE_MAX, events.next())
+                .await
+                .context("the connection to the API server was lost")?
+            {
                 let (object, exists) = match event? {
                     WatchEvent::Added(object) | WatchEvent::Modified(object) => (object, true),
                     WatchEvent::Deleted(object) => (object, false),
@@ -216,9 +221,9 @@ impl Lists {
             Some((query, partial)) => request(path, query, partial),
             None => http::Request::get(path).body(Vec::new()),
         };
-        self.0
-            .request(request.map_err(kube::Error::HttpError)?)
-            .await
+        let answer = self.0.request(request.map_err(kube::Error::HttpError)?);
+        let answer = super::in_time(answer).await;
+        answer.map_err(|error| kube::Error::Service(error.into()))?
     }
 }
 

@@ -25,6 +25,8 @@ pub(crate) struct Pods {
     pool: Option<String>,
     /// Running pods of the operator, sorted by name.
     pub(crate) replicas: Vec<String>,
+    /// Time that the API server needed to list them.
+    pub(crate) latency: std::time::Duration,
 }
 
 impl Pods {
@@ -37,6 +39,7 @@ impl Pods {
                 " in all namespaces (--system-namespace selects one)",
             ),
         };
+        let began = std::time::Instant::now();
         let found = pods
             .list(&ListParams::default().labels(OPERATOR_PODS))
             .await
@@ -67,6 +70,7 @@ impl Pods {
         let pool = variables.rfind(|variable| variable.name == "SHARDWAY_POOL");
         Ok(Self {
             client: client.clone(),
+            latency: began.elapsed(),
             namespace,
             pool: pool.and_then(|variable| variable.value.clone()),
             replicas: running.into_iter().map(ResourceExt::name_any).collect(),

@@ -21,7 +21,7 @@ pub use settings::Settings;
 pub use tokens::AUDIENCE;
 use tokens::KubeReviewer;
 
-/// Timeout of the API server at start. After it, the replica uses the copy of the CA on its disk.
+/// Time for the API server at the start, if the replica has a copy of the CA on its disk.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between two attempts at start if there is no copy on disk.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
@@ -29,8 +29,9 @@ const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_s
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(300);
 /// Time until the next reconciliation after a failed one.
 const RECONCILE_RETRY: Duration = Duration::from_secs(15);
-/// Timeout for the Secret, and again for the ConfigMap.
-const RECONCILE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for the Secret, and again for the ConfigMap. Each can need a read, a write and another
+/// read, and the API server allows a request 60 s.
+const RECONCILE_TIMEOUT: Duration = Duration::from_secs(3 * 65);
 
 /// The identity of a replica.
 #[derive(Clone)]
@@ -77,11 +78,16 @@ pub async fn open(client: Client, settings: &Settings) -> Result<Opened, Identit
 
 async fn load_ca(objects: &Objects, folder: &Path) -> Authority {
     let copy = read_copy(folder);
+    let limit = if copy.is_some() {
+        START_TIMEOUT
+    } else {
+        RECONCILE_TIMEOUT
+    };
     let mut failures = 0_u32;
     loop {
         let loaded = objects.load_or_create(copy.as_ref());
         let error: Box<dyn std::error::Error + Send + Sync> =
-            match tokio::time::timeout(START_TIMEOUT, loaded).await {
+            match tokio::time::timeout(limit, loaded).await {
                 Ok(Ok(authority)) => {
                     write_copy(&authority, folder);
                     return authority;

@@ -23,8 +23,9 @@ use crate::{
 const REQUEST_BYTES_MAX: usize = 64 * 1024;
 /// Concurrent token reviews.
 const REVIEWS_MAX: usize = 16;
-/// Timeout of one token review.
-const REVIEW_TIMEOUT: Duration = Duration::from_secs(10);
+/// Timeout of one token review. It can wait 15 s in a queue of the API server, and must end before
+/// the connection of a client without a certificate is closed after 30 s.
+const REVIEW_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// Signs certificates for shards. Clones share their state.
 #[derive(Clone)]

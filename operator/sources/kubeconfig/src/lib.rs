@@ -13,11 +13,19 @@
 use std::env;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use http::Uri;
+use http::header::USER_AGENT;
+use http::{HeaderValue, Uri};
 use hyper_util::client::proxy::matcher::Matcher;
 use kube::config::{KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
+
+/// Time limit for a request to the API server. The server ends a request after 60 s, of which each
+/// webhook can take 30 s; the rest lets its answer arrive.
+///
+/// Source: `--request-timeout` of kube-apiserver, and `timeoutSeconds` of a webhook.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(65);
 
 /// There is no client.
 #[derive(Debug, thiserror::Error)]
@@ -63,9 +71,21 @@ pub async fn load(file: Option<&Path>, context: Option<&str>) -> Result<Config, 
     Ok(config)
 }
 
+/// Creates a client whose `User-Agent` has the name of the program and our version. Audit logs show
+/// it, and the API server uses the name as the field manager of a write that sets none.
+///
 /// # Errors
 /// If the credentials or the authorities cannot be used.
-pub fn client(config: Config) -> Result<Client, Error> {
+pub fn client(mut config: Config, program: &'static str) -> Result<Client, Error> {
+    let (version, os, arch) = (
+        env!("CARGO_PKG_VERSION"),
+        env::consts::OS,
+        env::consts::ARCH,
+    );
+    let agent = HeaderValue::try_from(format!("{program}/{version} ({os}/{arch})"));
+    config
+        .headers
+        .extend(agent.map(|agent| (USER_AGENT, agent)));
     // `kube` does not export the type of this error.
     Client::try_from(config).map_err(|error| {
         match error.to_string().contains("UnsupportedCertVersion") {

@@ -7,9 +7,13 @@ use std::time::Duration;
 use kube::Client;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
-/// A TCP connection that is not open after this time is attempted again.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for the TCP and TLS handshakes of a connection that only tests whether the server is there.
+/// No queue of the API server delays them. Other connections get the 30 s of `kube`.
+const TRIAL_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Requests in a row that a step of the start or of a catch-up can need.
+const STEP_REQUESTS: u32 = 4;
 
 /// Resource versions by the name of their watch. Only versions of the same watch can be compared (KEP-5504).
 pub type WatchVersions = BTreeMap<String, u64>;
@@ -19,14 +23,26 @@ pub type WatchVersions = BTreeMap<String, u64>;
 pub struct ApiServer {
     /// `None` if the client was given.
     config: Option<Arc<kube::Config>>,
+    client: Client,
     session: watch::Sender<Session>,
+    latency: Arc<Mutex<Latency>>,
     watches: Arc<Mutex<Vec<Weak<Mutex<WatchProgress>>>>>,
+}
+
+/// The times of the health checks.
+#[derive(Default)]
+struct Latency {
+    last: Duration,
+    waiting_since: Option<Instant>,
 }
 
 /// What all watches use. They react to each change.
 #[derive(Clone)]
 pub(crate) struct Session {
+    /// The current connections.
     pub(crate) client: Client,
+    /// Number of calls of [`ApiServer::reconnect`].
+    pub(crate) reconnects: u64,
     /// Number of calls of [`ApiServer::catch_up`].
     pub(crate) round: u64,
     pub(crate) committed: Arc<WatchVersions>,
@@ -67,7 +83,6 @@ impl ApiServer {
         let mut config = crate::config().await?;
         // Each caller retries by itself. A retry inside the client could send a write after the end of the lease.
         config.default_retry = false;
-        config.connect_timeout = Some(CONNECT_TIMEOUT);
         let client = crate::client_of(config.clone())?;
         Ok(Self {
             config: Some(Arc::new(config)),
@@ -77,27 +92,82 @@ impl ApiServer {
 
     /// Always uses this client. Tests and simulations connect it to a fake.
     pub fn with_client(client: Client) -> Self {
-        let session = Session {
+        let session = watch::Sender::new(Session {
             client,
+            reconnects: 0,
             round: 0,
             committed: Arc::default(),
-        };
+        });
         Self {
             config: None,
-            session: watch::Sender::new(session),
+            client: crate::client::following(session.subscribe()),
+            session,
+            latency: Arc::default(),
             watches: Arc::default(),
         }
     }
 
-    /// The client for the next request. Do not keep it: its connections may be dead later.
+    /// Returns a client that always uses the current connections. It repeats no request, and gives
+    /// one up after [`REQUEST_TIMEOUT`](crate::REQUEST_TIMEOUT), or when its connections are dead.
     pub fn client(&self) -> Client {
+        self.client.clone()
+    }
+
+    /// Returns the current connections, without a time limit.
+    pub(crate) fn connections(&self) -> Client {
         self.session.borrow().client.clone()
     }
 
-    /// Makes all watches and later requests use new connections, because a lost connection can stay silent for minutes.
+    /// Returns a client with a connection of its own, which fails soon if the server is not there.
+    pub(crate) fn trial_connection(&self) -> Client {
+        let config = self.config.as_deref().cloned().map(|mut config| {
+            config.connect_timeout = Some(TRIAL_CONNECT_TIMEOUT);
+            config
+        });
+        let client = config.and_then(|config| crate::client_of(config).ok());
+        client.unwrap_or_else(|| self.connections())
+    }
+
+    /// Gives up the requests that wait, and makes all watches and later requests use new
+    /// connections, because a lost connection can stay silent for minutes.
     pub(crate) fn reconnect(&self) {
         let client = self.new_client();
-        self.session.send_modify(|session| session.client = client);
+        self.session.send_modify(|session| {
+            session.client = client;
+            session.reconnects += 1;
+        });
+    }
+
+    /// Returns how long the last health check took, or the current one has waited if that is longer.
+    /// It is zero while the API server fails.
+    pub(crate) fn latency(&self) -> Duration {
+        let latency = self.latency.lock();
+        let waited = latency.waiting_since.map(|since| since.elapsed());
+        latency.last.max(waited.unwrap_or_default())
+    }
+
+    pub(crate) fn begin_check(&self) {
+        self.latency.lock().waiting_since = Some(Instant::now());
+    }
+
+    pub(crate) fn end_check(&self, took: Duration) {
+        *self.latency.lock() = Latency {
+            last: took,
+            waiting_since: None,
+        };
+    }
+
+    /// Returns the time for a step with a few requests that gets `usual` with a fast API server.
+    pub fn allowance(&self, usual: Duration) -> Duration {
+        usual + STEP_REQUESTS * self.latency()
+    }
+
+    /// Waits for the [`ApiServer::allowance`], which can grow meanwhile.
+    pub async fn sleep_allowance(&self, usual: Duration) {
+        let began = Instant::now();
+        while began.elapsed() < self.allowance(usual) {
+            tokio::time::sleep_until(began + self.allowance(usual)).await;
+        }
     }
 
     /// Makes each watch pass its `committed` version and a quorum read that begins now, on new connections. Returns at once;
@@ -107,6 +177,7 @@ impl ApiServer {
         self.session.send_modify(|session| {
             *session = Session {
                 client,
+                reconnects: session.reconnects,
                 round: session.round + 1,
                 committed: Arc::new(committed),
             }
@@ -118,7 +189,7 @@ impl ApiServer {
             .config
             .as_deref()
             .and_then(|config| crate::client_of(config.clone()).ok());
-        new.unwrap_or_else(|| self.client())
+        new.unwrap_or_else(|| self.connections())
     }
 
     /// Names of the watches whose receivers may still have an older state than at the last [`ApiServer::catch_up`].
@@ -145,6 +216,11 @@ impl ApiServer {
         })
         .into_iter()
         .sum()
+    }
+
+    /// Returns the number of watches that have listed their objects. Each has a connection.
+    pub(crate) fn connected_watches(&self) -> usize {
+        self.select(|watch| watch.last_change_version).len()
     }
 
     /// Whether a watch has asked for new connections since the last call.

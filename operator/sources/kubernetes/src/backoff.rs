@@ -1,18 +1,33 @@
 //! Delays between retries of a watch.
 
 use std::hash::{BuildHasher, RandomState};
+use std::ops::Range;
 use std::time::Duration;
+
+use crate::list_watch::WatchError;
 
 const DELAYS: api::Backoff = if cfg!(test) {
     api::Backoff::new(Duration::from_millis(1), Duration::from_millis(50))
 } else {
     api::Backoff::new(Duration::from_millis(200), Duration::from_secs(5))
 };
+/// Delays while each attempt costs the API server work that it cannot do. A server that is down
+/// loses nothing by an attempt, and should be found soon after its start.
+const OVERLOAD_DELAYS: api::Backoff =
+    api::Backoff::new(Duration::from_millis(200), Duration::from_secs(30));
+
+/// Returns a random time in a range, so that watches that began together do not stay together.
+pub(crate) fn between(range: Range<Duration>) -> Duration {
+    let share = RandomState::new().hash_one(()) as f64 / u64::MAX as f64;
+    range.start + (range.end - range.start).mul_f64(share)
+}
 
 /// Exponential back-off with jitter, so that watches do not all return at once to an API server that has restarted.
 #[derive(Debug, Default)]
 pub(crate) struct Backoff {
     failures: u32,
+    /// The last failures in a row that were caused by a server in trouble.
+    overloads: u32,
     retry_after: Duration,
 }
 
@@ -22,17 +37,26 @@ impl Backoff {
         self.failures
     }
 
-    /// Sets the minimum of the next delay, as requested by the API server.
-    pub(crate) fn set_retry_after(&mut self, retry_after: Duration) {
-        self.retry_after = retry_after;
+    /// Records the error that the next delay follows.
+    pub(crate) fn note(&mut self, error: &WatchError) {
+        self.retry_after = error.retry_after();
+        self.overloads = if error.is_overload() || error.code() >= Some(500) {
+            self.overloads.saturating_add(1)
+        } else {
+            0
+        };
     }
 
     /// Counts a failure and returns the delay before the next attempt.
     pub(crate) fn next_delay(&mut self) -> Duration {
         let random = RandomState::new().hash_one(self.failures);
-        let delay = DELAYS.delay_with_jitter(self.failures, random);
+        let delay = match self.overloads.checked_sub(1) {
+            Some(earlier) => OVERLOAD_DELAYS.delay_with_jitter(earlier, random),
+            None => DELAYS.delay_with_jitter(self.failures, random),
+        };
         self.failures = self.failures.saturating_add(1);
-        delay.max(std::mem::take(&mut self.retry_after))
+        let asked = std::mem::take(&mut self.retry_after);
+        delay.max(between(asked..asked + asked / 2))
     }
 }
 
@@ -50,8 +74,15 @@ mod tests {
             longest = longest.max(next);
         }
         assert!(longest >= DELAYS.max / 2);
-        backoff.set_retry_after(Duration::from_secs(90));
-        assert_eq!(backoff.next_delay(), Duration::from_secs(90));
+        let status = serde_json::json!({"code": 429, "details": {"retryAfterSeconds": 90}});
+        let overload = WatchError::Refused(serde_json::from_value(status).expect("a status"));
+        backoff.note(&overload);
+        assert!((90..=135).contains(&backoff.next_delay().as_secs()));
+        for _ in 0..10 {
+            backoff.note(&WatchError::Incomplete);
+        }
+        assert!((15..=30).contains(&backoff.next_delay().as_secs()));
+        backoff.note(&WatchError::InvalidVersion(String::new()));
         assert!(backoff.next_delay() <= DELAYS.max);
     }
 }

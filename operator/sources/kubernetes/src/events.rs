@@ -1,5 +1,7 @@
 //! Kubernetes Events, which `kubectl describe` shows. The operator never waits for them: they are dropped under load, or sent later.
 
+mod lanes;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,6 +11,8 @@ use api::condition::AnyReason;
 use api::{Kind, ObjectKey, TenantDirectory};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
@@ -16,12 +20,17 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::PostParams;
 use kube::core::DynamicObject;
 use kube::{Api, Client};
+use operator_objects::Problem;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
+use self::lanes::Lanes;
+use crate::backoff::between;
+use crate::client::{describe, retry_after};
 use crate::clock::Clock;
 use crate::event_filter::{EventFilter, Verdict};
 use crate::kinds::resource;
+use crate::write_failures::WriteFailures;
 
 /// Events that wait to be sent. When the queue is full, new ones are dropped.
 const QUEUE_MAX: usize = 256;
@@ -30,8 +39,11 @@ const WARNED_OBJECTS_MAX: usize = 10_000;
 /// By default, the API server deletes an Event after one hour.
 const RENEWAL: Duration = Duration::from_mins(45);
 const RETRY: Duration = Duration::from_secs(30);
-/// Timeout for sending an Event.
-const SEND_TIMEOUT: Duration = Duration::from_secs(10);
+/// Attempts for an Event that the API server rejects because of its load, and the shortest pause.
+const ATTEMPTS_MAX: u32 = 3;
+const OVERLOAD_PAUSE_MIN: Duration = Duration::from_secs(1);
+/// How long a failure is reported. Most Events are sent only once, so no success may follow.
+const FAILURE_LIFETIME: Duration = Duration::from_mins(10);
 
 /// Longest note in bytes, reason and name in characters.
 ///
@@ -68,6 +80,7 @@ pub struct EventRecorder {
     warnings: Arc<Mutex<Warnings>>,
     clock: Clock,
     counts: Arc<Counts>,
+    failures: Arc<Mutex<WriteFailures>>,
 }
 
 /// The current warnings of objects without conditions, each with the time at which it is sent next.
@@ -138,12 +151,27 @@ impl EventRecorder {
             filter: Arc::new(Mutex::new(EventFilter::new(tenants, clock.now()))),
             clock,
             counts,
+            failures: Arc::default(),
         }
     }
 
     /// Events by result.
     pub fn metrics(&self) -> Arc<dyn Source> {
         Arc::clone(&self.counts) as Arc<dyn Source>
+    }
+
+    /// Returns, for each namespace, an object whose Event could not be written recently.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let failures = self.failures.lock();
+        let problems = failures.samples().map(|(object, error, _)| Problem {
+            origin: None,
+            object: Some(object.clone()),
+            message: format!(
+                "an Event was not written: {error}; check the API server, its admission rules and the operator's permissions"
+            ),
+            is_error: false,
+        });
+        problems.collect()
     }
 
     /// Records an Event. Never waits: repetitions and Events above the rate limit are counted and dropped.
@@ -196,6 +224,9 @@ impl EventRecorder {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
             let (now, mut limited_namespace) = (self.clock.now(), None);
+            self.failures
+                .lock()
+                .expire(now.saturating_sub(FAILURE_LIFETIME));
             for (object, records) in &mut *self.warnings.lock() {
                 for (record, due) in records.iter_mut().filter(|(_, due)| *due <= now) {
                     if limited_namespace != Some(&object.namespace) && self.try_send(record) {
@@ -225,19 +256,56 @@ impl EventRecorder {
     }
 
     async fn send_all(self, client: Client, instance: String, mut records: mpsc::Receiver<Record>) {
-        while let Some(record) = records.recv().await {
-            let object = &record.regarding.object;
-            let sent = tokio::time::timeout(SEND_TIMEOUT, send(&client, &instance, &record)).await;
-            match sent {
-                Ok(Ok(Sent::Written)) => drop(self.counts.written.fetch_add(1, Ordering::Relaxed)),
-                Ok(Ok(Sent::ObjectIsGone)) => self.forget_warnings(object),
-                failure => {
-                    tracing::debug!(%object, ?failure, "event was not written");
-                    self.counts.failed.fetch_add(1, Ordering::Relaxed);
-                    self.retry_warning(&record);
+        let (mut lanes, mut sending) = (Lanes::default(), FuturesUnordered::new());
+        loop {
+            while let Some(record) = lanes.take_next() {
+                sending.push(self.send_one(&client, &instance, record));
+            }
+            tokio::select! {
+                Some(record) = sending.next() => lanes.sent(&record),
+                Some(record) = records.recv() => {
+                    if let Some(dropped) = lanes.push(record) {
+                        self.counts.dropped.fetch_add(1, Ordering::Relaxed);
+                        self.retry_warning(&dropped);
+                    }
                 }
+                else => return,
             }
         }
+    }
+
+    /// Sends an Event, records the result, and returns the Event.
+    async fn send_one(&self, client: &Client, instance: &str, record: Record) -> Record {
+        let object = &record.regarding.object;
+        let mut sent = send(client, instance, &record).await;
+        for attempt in 1..ATTEMPTS_MAX {
+            let pause = match &sent {
+                Err(kube::Error::Api(status)) if matches!(status.code, 429 | 503) => {
+                    retry_after(status).max(attempt * OVERLOAD_PAUSE_MIN)
+                }
+                _ => break,
+            };
+            tokio::time::sleep(between(pause..2 * pause)).await;
+            sent = send(client, instance, &record).await;
+        }
+        match sent {
+            Ok(Sent::Written) => {
+                self.counts.written.fetch_add(1, Ordering::Relaxed);
+                self.failures.lock().remove(object);
+            }
+            Ok(Sent::ObjectIsGone) => self.forget_warnings(object),
+            Err(error) => {
+                let (error, now) = (describe(&error), self.clock.now());
+                if self.failures.lock().insert(object, error.clone(), now) {
+                    tracing::warn!(%object, error, "event was not written");
+                } else {
+                    tracing::debug!(%object, error, "event was not written");
+                }
+                self.counts.failed.fetch_add(1, Ordering::Relaxed);
+                self.retry_warning(&record);
+            }
+        }
+        record
     }
 
     /// False if the rate limit or the queue has no room.
@@ -285,8 +353,19 @@ async fn send(client: &Client, instance: &str, record: &Record) -> kube::Result<
     }
     let event = event(record, namespace, instance, Timestamp::now());
     let events: Api<Event> = Api::namespaced(client.clone(), namespace);
-    events.create(&PostParams::default(), &event).await?;
-    Ok(Sent::Written)
+    match events.create(&PostParams::default(), &event).await {
+        Err(kube::Error::Api(status)) if is_namespace_gone(&status) => Ok(Sent::ObjectIsGone),
+        created => created.map(|_| Sent::Written),
+    }
+}
+
+/// Whether the namespace of an Event was deleted, or is being deleted.
+fn is_namespace_gone(status: &kube::core::Status) -> bool {
+    status.details.as_ref().is_some_and(|details| {
+        let mut causes = details.causes.iter();
+        status.code == 404 && details.kind == "namespaces"
+            || causes.any(|cause| cause.reason == "NamespaceTerminating")
+    })
 }
 
 fn event(record: &Record, namespace: &str, instance: &str, now: Timestamp) -> Event {

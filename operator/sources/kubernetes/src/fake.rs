@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::{Method, Response};
 use http_body_util::{BodyExt, Full};
@@ -17,7 +18,14 @@ pub(crate) type Request = (Method, String, Value);
 pub(crate) type Reply = Option<(u16, Value)>;
 
 /// A client whose requests are answered by `handle`.
-pub(crate) fn client(handle: impl FnMut(&Request) -> Reply + Send + 'static) -> Client {
+pub(crate) fn client(mut handle: impl FnMut(&Request) -> Reply + Send + 'static) -> Client {
+    slow_client(move |request| (Duration::ZERO, handle(request)))
+}
+
+/// A client whose requests are answered by `handle`, after the time that it returns.
+pub(crate) fn slow_client(
+    handle: impl FnMut(&Request) -> (Duration, Reply) + Send + 'static,
+) -> Client {
     let handle = Arc::new(Mutex::new(handle));
     let service = tower::service_fn(move |request: http::Request<Body>| {
         let handle = Arc::clone(&handle);
@@ -26,14 +34,18 @@ pub(crate) fn client(handle: impl FnMut(&Request) -> Reply + Send + 'static) -> 
             let body = body.collect().await.unwrap().to_bytes();
             let body = serde_json::from_slice(&body).unwrap_or_default();
             let request = (parts.method, parts.uri.to_string(), body);
-            let Some((status, body)) = handle.lock()(&request) else {
+            let (delay, reply) = handle.lock()(&request);
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
+            let Some((status, body)) = reply else {
                 return Err(std::io::Error::other("connection refused"));
             };
             let response = Response::builder().status(status);
             let body = match body {
                 // A watch without events, which the server closes after a while.
                 Value::Null => {
-                    tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+                    tokio::time::sleep(Duration::from_millis(20)).await;
                     Full::default()
                 }
                 body => Full::new(body.to_string().into_bytes().into()),

@@ -5,15 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tower::BoxError;
 
 use crate::ApiServer;
 
 /// Interval at which a request checks the lease while it waits.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
-/// Time limit for the head of a response.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, thiserror::Error)]
 #[error("the lease of this replica has ended")]
@@ -28,9 +26,9 @@ impl ApiServer {
         &self,
         remaining: impl Fn() -> Option<Duration> + Send + Sync + 'static,
     ) -> Client {
-        let (api_server, remaining) = (self.clone(), Arc::new(remaining));
+        let (client, remaining) = (self.client(), Arc::new(remaining));
         let service = tower::service_fn(move |request| {
-            let (api_server, remaining) = (api_server.clone(), Arc::clone(&remaining));
+            let (client, remaining) = (client.clone(), Arc::clone(&remaining));
             async move {
                 while remaining() == Some(Duration::ZERO) {
                     sleep(CHECK_INTERVAL).await;
@@ -40,11 +38,10 @@ impl ApiServer {
                         sleep(rest.min(CHECK_INTERVAL)).await;
                     }
                 };
-                let client = api_server.client();
                 tokio::select! {
                     biased;
                     () = lease_ends => Err(BoxError::from(LeaseEnded)),
-                    response = timeout(RESPONSE_TIMEOUT, client.send(request)) => Ok(response??),
+                    response = client.send(request) => Ok(response?),
                 }
             }
         });
@@ -61,6 +58,7 @@ pub(crate) fn has_ended(error: &kube::Error) -> bool {
 #[allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 mod tests {
     use parking_lot::Mutex;
+    use tokio::time::timeout;
 
     use super::*;
 

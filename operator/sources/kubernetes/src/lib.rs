@@ -10,6 +10,8 @@
 //! **Invariants**
 //! - A list takes effect when it is complete, never in parts. Unchanged objects are not reported.
 //! - A watch goes back to an older version only after a restore of etcd. A leader writes only within its lease.
+//! - A slow API server is not a dead one. A request gets the time that the server allows it, a watch
+//!   stays open until its successor answers, and overload causes no lists.
 //! - Secrets and ConfigMaps are only read by name, when another object refers to them. The number of connections for this is
 //!   limited, however many references there are. Only the metadata of the others is received.
 //! - A missing CRD or permission does not delay other kinds. Objects are read as soon as it is there.
@@ -20,8 +22,10 @@
 
 mod api_server;
 mod backoff;
+mod client;
 mod clock;
 mod convert;
+mod discovery;
 mod event_filter;
 mod events;
 #[cfg(test)]
@@ -40,6 +44,7 @@ mod status_transition;
 mod status_writer;
 mod stored;
 mod watch;
+mod write_failures;
 mod write_scheduler;
 
 pub use api_server::{ApiServer, CaughtUp, WatchVersions};
@@ -49,12 +54,13 @@ pub use kinds::resource;
 pub use kube::Client;
 pub use list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 pub use merge::own_status;
+pub use operator_kubeconfig::REQUEST_TIMEOUT;
 pub use schemas::Schemas;
 pub use source::{KubeBatch, KubeSource, Settings};
 pub use status_writer::{Counts, StatusWriter, WriteError};
 pub use stored::{RecentStatuses, StoredStatus};
 
-/// A client for the service account of the pod, or else for `KUBECONFIG` or `~/.kube/config`.
+/// A client for a short command. It uses the service account of the pod, or else `KUBECONFIG` or `~/.kube/config`.
 ///
 /// # Errors
 /// If there is no configuration, or it cannot be read.
@@ -75,7 +81,8 @@ async fn config() -> Result<kube::Config, ClientError> {
 }
 
 fn client_of(config: kube::Config) -> Result<Client, ClientError> {
-    operator_kubeconfig::client(config).map_err(|error| ClientError::Connect(error.to_string()))
+    operator_kubeconfig::client(config, "shardway-operator")
+        .map_err(|error| ClientError::Connect(error.to_string()))
 }
 
 /// The client could not be created.

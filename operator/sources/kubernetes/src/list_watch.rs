@@ -8,18 +8,24 @@
 //! | no version, or an expired one | a list, which is always a quorum read |
 //! | must catch up, few objects | a list: about 0.1 s |
 //! | must catch up, many objects | a quorum read of one object, then a watch until it has passed that version: about 1.2 s for any number |
-//! | caught up | a watch |
-//! | two watches in a row had no newer version | as for many objects, because the watch cache of the server may be frozen |
+//! | caught up, also after an overload of the server | a watch, and its successor before it ends |
+//! | no newer version for two minutes | a check beside the watch, because the watch cache of the server may be frozen |
 //!
 //! Source: Kubernetes, API concepts, "Semantics for watch" and "Streaming lists".
 
 mod decode;
 mod error;
+mod events;
+mod follow;
+#[cfg(test)]
+mod overload_tests;
+mod quiet;
 mod requests;
 #[cfg(test)]
 mod tests;
 
 use std::fmt::Debug;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,24 +35,21 @@ use kube::runtime::watcher::Event;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 pub use self::error::WatchError;
+use self::events::Events;
 use crate::api_server::{ApiServer, CaughtUp, Outcome, Session, WatchProgress};
 use crate::backoff::Backoff;
 
 /// Up to this number of objects, a list is faster than the wait for a bookmark.
 const FEW_OBJECTS: usize = 500;
-/// Time limit of that list, because few objects can be large.
+/// Time limit of that list with a fast API server, because few objects can be large.
 const SHORT_LIST_TIMEOUT: Duration = Duration::from_secs(1);
-/// Duration of a watch. It limits how long a lost connection stays undetected.
-const WATCH_SECONDS: u32 = 60;
 /// Duration of a watch that catches up. The API server sends a bookmark 2 s before the end; otherwise only once a minute.
 const CATCH_UP_SECONDS: u32 = 3;
-/// Watches without a newer version after which a quorum read checks the watch. The number doubles while the check needs a list: with an
-/// old etcd, a healthy server sends no newer version either.
-const SILENT_WATCHES_MIN: u32 = 2;
-const SILENT_WATCHES_MAX: u32 = 32;
+/// Time for the end of a short watch to arrive.
+const END_DELAY: Duration = Duration::from_secs(10);
 /// Failures in a row after which an error no longer counts as temporary.
 const LASTING_FAILURES: u32 = 3;
 /// If quorum reads stay older than known versions for this long, etcd was restored from a backup, and its state takes effect.
@@ -87,6 +90,7 @@ impl<K: Resource + Clone + DeserializeOwned + Debug + Send + 'static> Watched fo
 
 /// The position of one watch. Call [`ListWatch::run`] and [`ListWatch::back_off`] in a loop.
 pub struct ListWatch {
+    api_server: ApiServer,
     sessions: watch::Receiver<Session>,
     session: Session,
     progress: Arc<Mutex<WatchProgress>>,
@@ -98,10 +102,10 @@ pub struct ListWatch {
     caught_up_in: Option<u64>,
     list_form: ListForm,
     older: Option<OlderRead>,
-    /// Time that the last watches have lasted without a newer version.
-    silence: Duration,
-    silent_watches_max: u32,
+    quiet: quiet::Schedule,
     backoff: Backoff,
+    /// For a server that ends each watch at once.
+    short_watches: Backoff,
 }
 
 /// How the next list is requested.
@@ -128,6 +132,7 @@ impl ListWatch {
         let (sessions, progress) = api_server.register(name);
         let session = sessions.borrow().clone();
         Self {
+            api_server: api_server.clone(),
             sessions,
             session,
             progress,
@@ -137,36 +142,30 @@ impl ListWatch {
             caught_up_in: None,
             list_form: ListForm::Streamed,
             older: None,
-            silence: Duration::ZERO,
-            silent_watches_max: SILENT_WATCHES_MIN,
+            quiet: quiet::Schedule::new(),
             backoff: Backoff::default(),
+            short_watches: Backoff::default(),
         }
     }
 
     /// Sends updates until a request fails. The next call continues at the same version.
-    pub async fn run<K: Watched, M>(&mut self, collection: &Collection<'_, K, M>) -> WatchError {
+    pub async fn run<K: Watched, M: Send>(
+        &mut self,
+        collection: &Collection<'_, K, M>,
+    ) -> WatchError {
         loop {
             self.session = self.sessions.borrow_and_update().clone();
-            let mut sessions = self.sessions.clone();
-            let round = self.session.round;
-            // New connections interrupt only a watch, because a list would start again and might never end. A new catch-up also
-            // interrupts a list, except the first.
-            let (is_first_list, is_watch) = (self.version == 0, self.is_caught_up());
-            let interrupted = async {
-                while sessions.changed().await.is_ok() {
-                    if is_watch || !is_first_list && sessions.borrow().round != round {
-                        return;
-                    }
+            match Box::pin(self.advance(collection)).await {
+                Ok(()) => {}
+                Err(error) if error.code() == Some(410) && !self.needs_list => {
+                    self.needs_list = true;
+                    // The versions of all watches expire together when the server restarts.
+                    tokio::time::sleep(self.backoff.next_delay()).await;
                 }
-                std::future::pending::<()>().await;
-            };
-            let result = tokio::select! {
-                result = Box::pin(self.next_request(collection)) => result,
-                () = interrupted => continue,
-            };
-            if let Err(error) = result {
-                self.failed(&error, collection).await;
-                return error;
+                Err(error) => {
+                    self.failed(&error, collection).await;
+                    return error;
+                }
             }
         }
     }
@@ -184,8 +183,15 @@ impl ListWatch {
         }
     }
 
-    /// Keeps an error for [`ApiServer::failing_watch`]. A missing kind does not count, because the operator does not wait for it.
-    pub(crate) fn record_error(&self, error: &WatchError) {
+    /// Whether a catch-up has begun since the last request.
+    pub(crate) fn has_new_round(&self) -> bool {
+        self.sessions.borrow().round != self.session.round
+    }
+
+    /// Keeps an error for the next delay, and for [`ApiServer::failing_watch`]. A missing kind does
+    /// not count there, because the operator does not wait for it.
+    pub(crate) fn record_error(&mut self, error: &WatchError) {
+        self.backoff.note(error);
         self.progress.lock().error = (error.code() != Some(404)).then(|| error.to_string());
     }
 
@@ -203,71 +209,58 @@ impl ListWatch {
         !self.needs_list && self.caught_up_in == Some(self.session.round)
     }
 
-    async fn next_request<K: Watched, M>(
+    /// Catches up if necessary, and then watches until a list or a new catch-up is needed.
+    async fn advance<K: Watched, M: Send>(
         &mut self,
         collection: &Collection<'_, K, M>,
     ) -> Result<(), WatchError> {
-        if self.is_caught_up() {
-            let (before, began) = (self.version, Instant::now());
-            self.watch(collection, WATCH_SECONDS, u64::MAX).await?;
-            if self.version == before {
-                self.silence += began.elapsed();
-            } else {
-                (self.silence, self.silent_watches_max) = (Duration::ZERO, SILENT_WATCHES_MIN);
-            }
-            return self.check_silence(collection).await;
+        let (mut sessions, round) = (self.sessions.clone(), self.session.round);
+        let mut new_round = pin!(async move {
+            // The sender is part of `self`, so this ends only with a new round.
+            let _ = sessions.wait_for(|session| session.round != round).await;
+        });
+        let mut watch = None;
+        if !self.is_caught_up() {
+            // The first list would start again, and might never end.
+            let is_first_list = self.version == 0;
+            watch = tokio::select! {
+                biased;
+                () = &mut new_round, if !is_first_list => return Ok(()),
+                watch = self.catch_up(collection) => watch?,
+            };
+            self.clear_error();
+            collection.send(self.mark(Outcome::Passed)).await;
+            self.caught_up_in = Some(round);
+            self.quiet.postpone();
         }
-        self.catch_up(collection).await?;
-        self.clear_error();
-        collection.send(self.mark(Outcome::Passed)).await;
-        self.caught_up_in = Some(self.session.round);
-        Ok(())
+        tokio::select! {
+            biased;
+            () = new_round => Ok(()),
+            result = self.follow(collection, watch) => result,
+        }
     }
 
-    /// A frozen watch cache keeps its watches open, but sends no changes.
-    async fn check_silence<K: Watched, M>(
-        &mut self,
-        collection: &Collection<'_, K, M>,
-    ) -> Result<(), WatchError> {
-        // The server ends a watch 2 s early.
-        if self.silence.as_secs() < u64::from((WATCH_SECONDS - 2) * self.silent_watches_max) {
-            return Ok(());
-        }
-        self.silence = Duration::ZERO;
-        let newest = self.newest_version(collection).await?;
-        if self.version < newest {
-            self.watch(collection, CATCH_UP_SECONDS, newest).await?;
-        }
-        if self.version < newest {
-            tracing::info!(
-                version = self.version,
-                newest,
-                "a watch does not advance; listing on new connections"
-            );
-            self.silent_watches_max = (2 * self.silent_watches_max).min(SILENT_WATCHES_MAX);
-            self.needs_list = true;
-            self.progress.lock().needs_new_connections = true;
-        }
-        Ok(())
-    }
-
+    /// Returns the last request if it continues as a watch.
     async fn catch_up<K: Watched, M>(
         &mut self,
         collection: &Collection<'_, K, M>,
-    ) -> Result<(), WatchError> {
+    ) -> Result<Option<Events>, WatchError> {
         if !self.needs_list {
-            if self.objects <= FEW_OBJECTS
-                && let Ok(listed) = timeout(SHORT_LIST_TIMEOUT, self.list(collection)).await
-            {
-                return listed;
+            if self.objects <= FEW_OBJECTS {
+                let api_server = self.api_server.clone();
+                tokio::select! {
+                    biased;
+                    listed = self.list(collection) => return listed,
+                    () = api_server.sleep_allowance(SHORT_LIST_TIMEOUT) => {}
+                }
             }
-            let newest = self.newest_version(collection).await?;
+            let newest = requests::newest_version(&self.api_server.client(), collection).await?;
             self.check_not_older(newest)?;
             if self.version < newest {
-                self.watch(collection, CATCH_UP_SECONDS, newest).await?;
+                self.watch_until(collection, newest).await?;
             }
             if self.version >= newest && !self.needs_list {
-                return Ok(());
+                return Ok(None);
             }
         }
         // Also if no bookmark came: the API server does not promise one.
@@ -312,12 +305,11 @@ impl ListWatch {
 
     async fn failed<K, M>(&mut self, error: &WatchError, collection: &Collection<'_, K, M>) {
         self.record_error(error);
-        // The next attempt begins with a quorum read, which also detects a server that has gone back.
-        self.caught_up_in = None;
-        let details = error.status().and_then(|status| status.details.as_ref());
-        self.backoff.set_retry_after(Duration::from_secs(
-            details.map_or(0, |details| details.retry_after_seconds.into()),
-        ));
+        // The next attempt begins with a quorum read, which also detects a server that has gone
+        // back. An overloaded server gets only the watch, which costs it much less.
+        if !error.is_overload() {
+            self.caught_up_in = None;
+        }
         let is_denied = matches!(error.code(), Some(403 | 404));
         let is_lasting =
             self.failures() >= LASTING_FAILURES && !matches!(error, WatchError::Older { .. });

@@ -8,6 +8,7 @@ use kube::core::DynamicObject;
 use kube::{Api, Client};
 use operator_objects::manifest::is_dns_subdomain;
 
+use crate::client::{describe, retry_after};
 use crate::convert::item;
 use crate::kinds::resource;
 use crate::reflector::Item;
@@ -18,8 +19,6 @@ const RETRY: api::Backoff = if cfg!(test) {
 } else {
     api::Backoff::new(Duration::from_millis(200), Duration::from_secs(60))
 };
-/// Timeout of a request.
-const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An object could not be read.
 #[derive(Debug)]
@@ -40,10 +39,6 @@ impl ReadError {
 
 /// Reads a Secret or a ConfigMap; `None` if it does not exist.
 pub(crate) async fn read(client: Client, key: &ObjectKey) -> Result<Option<Item>, ReadError> {
-    let error = |message: String, seconds: u32| ReadError {
-        message,
-        retry_after: Duration::from_secs(u64::from(seconds)),
-    };
     let Some(kind) = Kind::of(key) else {
         return Ok(None);
     };
@@ -54,18 +49,15 @@ pub(crate) async fn read(client: Client, key: &ObjectKey) -> Result<Option<Item>
     let version = kind.info().versions.first().copied().unwrap_or("v1");
     let api: Api<DynamicObject> =
         Api::namespaced_with(client, &key.namespace, &resource(kind, version));
-    match tokio::time::timeout(TIMEOUT, api.get_opt(&key.name)).await {
-        Ok(Ok(object)) => Ok(object.map(|object| item(kind, version, object))),
-        Ok(Err(kube::Error::Api(status))) => {
-            let details = status.details.as_ref();
-            let seconds = details.map_or(0, |details| details.retry_after_seconds);
-            Err(error(
-                format!("{} ({})", status.message, status.code),
-                seconds,
-            ))
-        }
-        Ok(Err(other)) => Err(error(other.to_string(), 0)),
-        Err(_) => Err(error("the API server does not answer".to_owned(), 0)),
+    match api.get_opt(&key.name).await {
+        Ok(object) => Ok(object.map(|object| item(kind, version, object))),
+        Err(error) => Err(ReadError {
+            message: describe(&error),
+            retry_after: match &error {
+                kube::Error::Api(status) => retry_after(status),
+                _ => Duration::ZERO,
+            },
+        }),
     }
 }
 

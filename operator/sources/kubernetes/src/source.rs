@@ -5,6 +5,7 @@ mod watch_state;
 mod withheld;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{Kind, ObjectKey, PoolKey};
@@ -17,6 +18,7 @@ use tracing::Instrument;
 use self::named_reader::NamedReader;
 use self::watch_state::WatchState;
 use self::withheld::Withheld;
+use crate::discovery::Discovery;
 use crate::named_objects::Scope;
 use crate::reflector::Changes;
 use crate::schemas::Schemas;
@@ -31,7 +33,12 @@ const BATCH_MAX: usize = 4096;
 /// Interval of the log message while the start waits for the API server.
 const WAITING_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How long the start waits for kinds that cannot be listed, if others can.
+/// The supported length of [`Settings::namespaces`]. Each namespace needs about 20 watches, and each
+/// watch a connection, so three replicas then have 3,000 in the API server. A longer list works too.
+const NAMESPACES_MAX: usize = 50;
+
+/// How long the start waits for kinds that cannot be listed, if others can. A slow API server gets
+/// more time.
 const KIND_TIMEOUT: Duration = if cfg!(test) {
     Duration::from_millis(300)
 } else {
@@ -52,6 +59,7 @@ pub struct Settings {
 /// The objects of a cluster.
 pub struct KubeSource {
     api_server: ApiServer,
+    discovery: Arc<Discovery>,
     reports: mpsc::Receiver<(WatchId, Report)>,
     report: mpsc::Sender<(WatchId, Report)>,
     watches: BTreeMap<WatchId, WatchState>,
@@ -91,6 +99,7 @@ impl KubeSource {
                     .map(|pool| pool.namespace.to_string()),
             ),
             namespaces: settings.namespaces.clone(),
+            discovery: Arc::new(Discovery::new(api_server.client())),
             api_server,
             reports,
             report,
@@ -102,6 +111,12 @@ impl KubeSource {
             reported_problems: Vec::new(),
             own_events: Vec::new(),
         };
+        if let Some(problem) = source.too_many_namespaces() {
+            tracing::warn!(
+                problem = problem.message,
+                "the list of namespaces is too long"
+            );
+        }
         let optional = Kind::ALL.iter().copied().filter(|kind| {
             settings.serves_ingresses && kind.info().watch == api::kind::Watch::WithIngress
         });
@@ -159,6 +174,7 @@ impl KubeSource {
             id,
             target.clone(),
             self.api_server.clone(),
+            Arc::clone(&self.discovery),
             self.report.clone(),
         );
         let run = run.instrument(span);
@@ -173,8 +189,9 @@ impl KubeSource {
     pub async fn initial(&mut self) -> KubeBatch {
         let mut changes = Changes::default();
         let mut log_at = Instant::now() + WAITING_LOG_INTERVAL;
-        let timeout_at = Instant::now() + KIND_TIMEOUT;
+        let began = Instant::now();
         while let Some(kind) = self.unlisted_kind() {
+            let timeout_at = began + self.api_server.allowance(KIND_TIMEOUT);
             let is_late = Instant::now() >= timeout_at;
             if is_late && self.watches.values().any(WatchState::is_listed) {
                 tracing::error!(%kind, "objects cannot be listed; their committed versions are served");
@@ -366,10 +383,27 @@ impl KubeSource {
     fn problems(&self) -> Vec<Problem> {
         let watches = self.watches.values();
         let problems = watches.filter_map(|watch| watch.problem(self.schemas.has(watch.kind)));
-        let mut problems: Vec<Problem> = problems.chain(self.named.problem()).collect();
+        let others = self
+            .named
+            .problem()
+            .into_iter()
+            .chain(self.too_many_namespaces());
+        let mut problems: Vec<Problem> = problems.chain(others).collect();
         problems.sort();
         problems.dedup();
         problems
+    }
+
+    fn too_many_namespaces(&self) -> Option<Problem> {
+        let count = self.namespaces.len();
+        (count > NAMESPACES_MAX).then(|| Problem {
+            origin: None,
+            object: None,
+            message: format!(
+                "the setting `namespaces` lists {count} namespaces, but at most {NAMESPACES_MAX} are supported: each adds about 20 watches for each replica to the API server; remove the setting to watch all namespaces"
+            ),
+            is_error: false,
+        })
     }
 }
 

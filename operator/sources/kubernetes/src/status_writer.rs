@@ -1,20 +1,25 @@
 //! Writes statuses to the API server: only our part, only if it changes, new generations first, at a limited rate.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use api::condition::Reason;
 use api::{Kind, ObjectKey, TokenBucket};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
 use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use kube::api::{Patch, PatchParams};
 use kube::core::DynamicObject;
 use kube::{Api, Client};
+use operator_objects::Problem;
 use operator_status::Change;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+use crate::client::describe;
 use crate::clock::Clock;
 use crate::events::{EventRecorder, EventType, Regarding};
 use crate::kinds::resource;
@@ -22,10 +27,11 @@ use crate::merge::{merged, observed_generation};
 use crate::schemas::Schemas;
 use crate::status_transition::{StatusTransition, of_ingress, transitions};
 use crate::stored::{RecentStatuses, StoredStatus};
-use crate::write_scheduler::WriteScheduler;
+use crate::write_failures::WriteFailures;
+use crate::write_scheduler::{CONCURRENCY, WriteScheduler};
 
-/// Concurrent writes.
-const CONCURRENCY: usize = 16;
+/// A write that takes longer continues in the background, because a webhook can hold it for 30 s.
+const SLOW_AFTER: Duration = Duration::from_secs(1);
 /// Writes per second, and the burst after a pause. A thousand routes that are created together get their statuses within
 /// one or two seconds.
 const RATE: (f64, f64) = (200.0, 1000.0);
@@ -43,6 +49,7 @@ pub struct StatusWriter {
     rate: Arc<Mutex<TokenBucket>>,
     scheduler: Arc<Mutex<WriteScheduler>>,
     counts: Arc<Counts>,
+    failures: Arc<Mutex<WriteFailures>>,
     schemas: Schemas,
     recent: RecentStatuses,
     events: Option<EventRecorder>,
@@ -61,6 +68,8 @@ pub struct Counts {
     pub conflicts: AtomicU64,
     /// Writes that admission or a missing permission has prevented. They are repeated later.
     pub refused: AtomicU64,
+    /// Writes that have failed in another way.
+    pub failed: AtomicU64,
     /// Objects that were read before a write.
     pub reads: AtomicU64,
     /// Statuses that wait for their turn, or after a refusal.
@@ -75,6 +84,7 @@ impl Source for Counts {
             ("outdated", &self.outdated),
             ("conflict", &self.conflicts),
             ("refused", &self.refused),
+            ("failed", &self.failed),
         ] {
             let count = count.load(Ordering::Relaxed);
             sink.counter(names::STATUS_WRITES, &[("result", result)], count);
@@ -96,32 +106,35 @@ pub struct WriteError {
     pub object: Box<ObjectKey>,
     #[source]
     source: kube::Error,
+    is_refusal: bool,
+}
+
+/// How the write of one status has ended for the caller.
+enum Ending {
+    /// It needs no further attempt, or the writer will ask for one.
+    Done,
+    /// It was not attempted.
+    Unwritten(ObjectKey),
+    Failed(WriteError),
 }
 
 impl WriteError {
     /// Whether the cause concerns only this object. The writer then delays its next write itself.
     pub fn is_refusal(&self) -> bool {
-        let kube::Error::Api(status) = &self.source else {
-            return false;
-        };
-        match status.code {
-            401 | 408 | 429 => false,
-            400..500 => true,
-            // A webhook that is down may cover only some namespaces.
-            _ => status.message.contains("failed calling webhook"),
-        }
+        self.is_refusal
     }
 
     /// The pause for which the API server has asked.
     pub fn retry_after(&self) -> Duration {
-        let kube::Error::Api(status) = &self.source else {
-            return Duration::ZERO;
-        };
-        let seconds = status
-            .details
-            .as_ref()
-            .map_or(0, |of| of.retry_after_seconds);
-        Duration::from_secs(seconds.into())
+        match &self.source {
+            kube::Error::Api(status) => crate::client::retry_after(status),
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Whether further writes would fail too, or add to an overload.
+    fn stops_others(&self) -> bool {
+        !matches!(&self.source, kube::Error::Api(status) if status.code != 429)
     }
 }
 
@@ -134,6 +147,7 @@ impl Default for StatusWriter {
             rate: Arc::new(Mutex::new(TokenBucket::new(RATE.0, RATE.1, clock.now()))),
             scheduler: Arc::default(),
             counts: Arc::default(),
+            failures: Arc::default(),
             schemas: Schemas::default(),
             recent: RecentStatuses::default(),
             events: None,
@@ -177,6 +191,26 @@ impl StatusWriter {
         }
         *self.client.lock() = client;
         self.scheduler.lock().forget_all_refusals();
+        *self.failures.lock() = WriteFailures::default();
+    }
+
+    /// Returns, for each namespace, an object whose status cannot be written, and one whose Event
+    /// could not be written recently.
+    pub fn problems(&self) -> Vec<Problem> {
+        let failures = self.failures.lock();
+        let statuses = failures.samples().map(|(object, error, has_others)| {
+            let others = if has_others { ", and others in its namespace," } else { "" };
+            Problem {
+                origin: None,
+                object: Some(object.clone()),
+                message: format!(
+                    "its status{others} cannot be written: {error}; check the API server, its admission rules and the operator's permissions"
+                ),
+                is_error: true,
+            }
+        });
+        let events = self.events.iter().flat_map(EventRecorder::problems);
+        statuses.chain(events).collect()
     }
 
     /// Writes by result.
@@ -194,7 +228,8 @@ impl StatusWriter {
     }
 
     /// Writes statuses, new generations first. Returns the failed writes, and the objects whose status was not written yet. The
-    /// caller must pass both again.
+    /// caller must pass both again. A slow write is in neither: if it fails later, its object returns
+    /// to the backlog in [`StatusWriter::shortlist`].
     pub async fn write(&self, changes: Vec<Change>) -> (Vec<WriteError>, Vec<ObjectKey>) {
         let Some(client) = self.client.lock().clone() else {
             let objects = changes.into_iter().map(|change| change.object);
@@ -202,56 +237,129 @@ impl StatusWriter {
         };
         let now = self.clock.now();
         let (selected, mut waiting) = self.scheduler.lock().select(changes, now);
-        // After the first failed connection, the other writes do not wait for their timeouts.
-        let is_unreachable = AtomicBool::new(false);
-        let writes = futures::stream::iter(selected).map(|change| {
-            let (client, is_unreachable) = (&client, &is_unreachable);
-            async move {
-                let object = change.object.clone();
-                if is_unreachable.load(Ordering::Relaxed) {
-                    return Some(Err(object));
-                }
-                match self.write_one(client, change).await {
-                    Ok(()) => {
-                        self.scheduler.lock().forget_refusals(&object);
-                        None
-                    }
-                    Err(error) if crate::lease::has_ended(&error) => Some(Err(object)),
-                    // Its owner has caused this. A retry would delay the statuses of all tenants.
-                    Err(kube::Error::SerdeError(error)) => {
-                        tracing::warn!(%object, %error, "status not written: cannot decode the object");
-                        self.scheduler.lock().forget_refusals(&object);
-                        None
-                    }
-                    Err(source) => {
-                        let has_response = matches!(source, kube::Error::Api(_));
-                        is_unreachable.fetch_or(!has_response, Ordering::Relaxed);
-                        let object = Box::new(object);
-                        Some(Ok(WriteError { object, source }))
-                    }
+        let (mut selected, mut running) = (VecDeque::from(selected), FuturesUnordered::new());
+        let (mut errors, mut unwritten, mut is_stopped) = (Vec::new(), Vec::new(), false);
+        loop {
+            while running.len() < CONCURRENCY
+                && let Some(change) = selected.pop_front()
+            {
+                if !is_stopped
+                    && self
+                        .scheduler
+                        .lock()
+                        .may_start(&change.object, running.len())
+                {
+                    running.push(self.write_or_leave(client.clone(), change));
+                } else {
+                    unwritten.push(change.object);
                 }
             }
-        });
-        let (mut errors, mut unwritten) = (Vec::new(), Vec::new());
-        let mut results = writes.buffer_unordered(CONCURRENCY);
-        while let Some(result) = results.next().await {
-            match result {
-                Some(Ok(error)) => errors.push(error),
-                Some(Err(object)) => unwritten.push(object),
-                None => {}
+            match running.next().await {
+                Some(Ending::Done) => {}
+                Some(Ending::Unwritten(object)) => unwritten.push(object),
+                Some(Ending::Failed(error)) => {
+                    is_stopped |= error.stops_others();
+                    errors.push(error);
+                }
+                None => break,
             }
         }
-        drop(results);
         let failed = errors.iter().map(|error| error.object.as_ref());
         self.scheduler.lock().write_failed(failed.chain(&unwritten));
-        for error in errors.iter().filter(|error| error.is_refusal()) {
-            self.counts.refused.fetch_add(1, Ordering::Relaxed);
-            self.scheduler
-                .lock()
-                .refused(&error.object, self.clock.now());
-        }
         waiting.append(&mut unwritten);
         (errors, waiting)
+    }
+
+    /// Writes one status, and leaves the write to a task if it is slow.
+    async fn write_or_leave(&self, client: Client, change: Change) -> Ending {
+        let (writer, object) = (self.clone(), change.object.clone());
+        let mut write = Box::pin(async move {
+            let object = change.object.clone();
+            let result = writer.write_one(&client, change).await;
+            writer.conclude(object, result)
+        });
+        if let Ok(ending) = tokio::time::timeout(SLOW_AFTER, &mut write).await {
+            return ending;
+        }
+        self.scheduler.lock().slow_write_began(&object);
+        let (scheduler, clock) = (Arc::clone(&self.scheduler), self.clock);
+        api_telemetry::task::spawn("slow status", async move {
+            let ending = write.await;
+            let mut scheduler = scheduler.lock();
+            if let Ending::Failed(error) = &ending {
+                let cause = describe(&error.source);
+                tracing::error!(%object, error = cause, "status not written to the API server; retrying");
+                if !error.is_refusal {
+                    scheduler.refused(&object, clock.now() + error.retry_after());
+                }
+            }
+            scheduler.slow_write_ended(object, !matches!(ending, Ending::Done));
+        });
+        Ending::Done
+    }
+
+    /// Records the result of a write.
+    fn conclude(&self, object: ObjectKey, result: Result<(), kube::Error>) -> Ending {
+        let source = match result {
+            Ok(()) => {
+                self.scheduler.lock().forget_refusals(&object);
+                self.failures.lock().remove(&object);
+                return Ending::Done;
+            }
+            Err(error) if crate::lease::has_ended(&error) => return Ending::Unwritten(object),
+            Err(error) => error,
+        };
+        let (message, now) = (describe(&source), self.clock.now());
+        self.failures.lock().insert(&object, message.clone(), now);
+        let is_refusal = self.is_refusal(&object, &source);
+        if is_refusal {
+            self.counts.refused.fetch_add(1, Ordering::Relaxed);
+            self.scheduler.lock().refused(&object, now);
+            self.record_refusal(&object, &message);
+        } else {
+            self.counts.failed.fetch_add(1, Ordering::Relaxed);
+        }
+        // Its owner has caused this. A retry would delay the statuses of all tenants.
+        if let kube::Error::SerdeError(error) = &source {
+            tracing::warn!(%object, %error, "status not written: cannot decode the object");
+            self.scheduler.lock().forget_refusals(&object);
+            return Ending::Done;
+        }
+        Ending::Failed(WriteError {
+            object: Box::new(object),
+            source,
+            is_refusal,
+        })
+    }
+
+    /// Whether the cause of an error concerns only this object.
+    fn is_refusal(&self, object: &ObjectKey, error: &kube::Error) -> bool {
+        let kube::Error::Api(status) = error else {
+            return false;
+        };
+        let successes = self.counts.written.load(Ordering::Relaxed);
+        match status.code {
+            401 | 408 | 429 => false,
+            400..500 => true,
+            // A webhook that is down may cover only some namespaces.
+            _ => {
+                status.message.contains("failed calling webhook")
+                    || self.scheduler.lock().fails_alone(object, successes)
+            }
+        }
+    }
+
+    /// Warns the owner of an object, who would otherwise see only an old status.
+    fn record_refusal(&self, object: &ObjectKey, message: &str) {
+        let (Some(kind), Some(Some(stored))) = (Kind::of(object), self.recent.get(object)) else {
+            return;
+        };
+        let warning = StatusTransition {
+            is_warning: true,
+            reason: Reason::WriteFailed.into(),
+            message: format!("the API server refuses the status: {message}"),
+        };
+        self.record_events(object, kind.info().versions[0], &stored.uid, vec![warning]);
     }
 
     async fn write_one(
@@ -347,6 +455,7 @@ impl StatusWriter {
             }
         }
         // The watch reports the other client's write, and then this status is compared again.
+        self.counts.failed.fetch_add(1, Ordering::Relaxed);
         tracing::warn!(%object, attempts = ATTEMPTS_MAX, "status not written: other clients keep changing the object");
         Ok(())
     }

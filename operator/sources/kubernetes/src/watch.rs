@@ -1,20 +1,20 @@
 //! One watch of the API server. It never ends: it survives lost connections, expired versions and missing CRDs.
 
 use std::fmt::{self, Display};
+use std::sync::Arc;
 use std::time::Duration;
 
-use api::kind::Presence;
 use api::{Kind, ObjectKey};
 use kube::Resource;
+use kube::ResourceExt;
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::watcher::Event;
-use kube::{Client, ResourceExt};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
 
 use crate::api_server::{ApiServer, CaughtUp};
 use crate::convert::{item, key};
+use crate::discovery::Discovery;
 use crate::kinds::resource;
 use crate::list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 use crate::named_objects::MetadataEvent;
@@ -26,8 +26,6 @@ use crate::reflector::{Item, WatchEvent};
 const FORBIDDEN_TRIES: u32 = 6;
 /// Interval of looking for a missing CRD.
 const MISSING_RETRY: Duration = Duration::from_secs(5);
-/// Time limit for the lookup of a CRD's version.
-const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Identifies a watch.
 pub(crate) type WatchId = u64;
@@ -80,6 +78,7 @@ pub(crate) async fn run(
     id: WatchId,
     target: Target,
     api_server: ApiServer,
+    discovery: Arc<Discovery>,
     reports: mpsc::Sender<(WatchId, Report)>,
 ) {
     let kind = target.kind;
@@ -89,10 +88,7 @@ pub(crate) async fn run(
         target,
         reports,
     };
-    let discover = || {
-        let client = api_server.client();
-        async move { timeout(DISCOVERY_TIMEOUT, served_version(&client, kind)).await? }
-    };
+    let discover = || discovery.served_version(kind);
     let mut api_version = loop {
         match discover().await {
             Ok(Some(api_version)) => break api_version,
@@ -110,6 +106,11 @@ pub(crate) async fn run(
                 Ok(Some(other)) => api_version = other,
                 Ok(None) => {
                     watch.missing().await;
+                    // Only a catch-up needs a request of each watch.
+                    while !watch.list_watch.has_new_round() && matches!(discover().await, Ok(None))
+                    {
+                        watch.missing().await;
+                    }
                     continue;
                 }
                 Err(_) => {}
@@ -181,27 +182,6 @@ impl Watch {
         let _ = self.reports.send((self.id, report)).await;
         self.list_watch.back_off().await;
     }
-}
-
-/// The preferred version of a kind that the API server has.
-async fn served_version(client: &Client, kind: Kind) -> Result<Option<&'static str>, WatchError> {
-    let info = kind.info();
-    if info.presence == Presence::BuiltIn {
-        return Ok(info.versions.first().copied());
-    }
-    for api_version in info.versions {
-        let group = format!("{}/{api_version}", info.group);
-        match client.list_api_group_resources(&group).await {
-            Ok(list) => {
-                if list.resources.iter().any(|of| of.name == info.plural) {
-                    return Ok(Some(api_version));
-                }
-            }
-            Err(kube::Error::Api(status)) if status.code == 404 => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(None)
 }
 
 fn selectors(target: &Target) -> ListParams {

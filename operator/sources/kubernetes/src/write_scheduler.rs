@@ -6,12 +6,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use api::condition::Reason;
-use api::{Backoff, Kind, ObjectKey, RoundRobin, TenantDirectory};
+use api::{Backoff, Kind, ObjectKey, RoundRobin, TenantDirectory, TenantId};
 use operator_status::Change;
 use serde_json::Value;
 
 use crate::merge::observed_generation;
 
+/// Concurrent writes. Slow ones count too, but leave as many places to other tenants and kinds.
+pub(crate) const CONCURRENCY: usize = 16;
 /// Statuses selected per call. The others wait for the next call, so that urgent ones that arrive meanwhile overtake them.
 const SELECTED_MAX: usize = 200;
 /// Statuses that are parsed for one call. Those of 100,000 routes would need a gigabyte.
@@ -34,7 +36,16 @@ pub(crate) struct WriteScheduler {
     pending_since: HashMap<ObjectKey, Duration>,
     /// The number of refusals in a row, and the time of the next attempt.
     refused: HashMap<ObjectKey, (u32, Duration)>,
+    /// For each object whose last write failed: the number of successful writes at its first failure.
+    failing: HashMap<ObjectKey, u64>,
+    /// Objects whose write continues in the background.
+    slow: HashMap<ObjectKey, Lane>,
+    /// Objects whose write has failed in the background. They return to the backlog.
+    returned: Vec<ObjectKey>,
 }
+
+/// Writes that the same admission webhooks probably get.
+type Lane = (TenantId, Option<Kind>);
 
 #[derive(Debug)]
 struct Write {
@@ -46,9 +57,19 @@ struct Write {
 
 impl WriteScheduler {
     /// Takes the candidates for [`WriteScheduler::select`] out of a backlog. Tenants take turns; within one, routes come last.
-    pub(crate) fn shortlist(&self, backlog: &mut Vec<ObjectKey>, now: Duration) -> Vec<ObjectKey> {
-        let is_due =
-            |object: &mut ObjectKey| self.refused.get(object).is_none_or(|(_, at)| *at <= now);
+    pub(crate) fn shortlist(
+        &mut self,
+        backlog: &mut Vec<ObjectKey>,
+        now: Duration,
+    ) -> Vec<ObjectKey> {
+        for object in std::mem::take(&mut self.returned) {
+            if !backlog.contains(&object) {
+                backlog.push(object);
+            }
+        }
+        let is_due = |object: &mut ObjectKey| {
+            self.refused.get(object).is_none_or(|(_, at)| *at <= now) && self.may_start(object, 0)
+        };
         let mut due = Vec::from_iter(backlog.extract_if(.., is_due));
         if due.len() <= SHORTLIST_MAX {
             return due;
@@ -73,10 +94,47 @@ impl WriteScheduler {
 
     pub(crate) fn forget_all_refusals(&mut self) {
         self.refused.clear();
+        self.failing.clear();
     }
 
     pub(crate) fn forget_refusals(&mut self, object: &ObjectKey) {
         self.refused.remove(object);
+        self.failing.remove(object);
+    }
+
+    /// Records an error of the server, after `successes` writes of any objects. Returns whether it
+    /// concerns only this object, because others were written since it began to fail.
+    pub(crate) fn fails_alone(&mut self, object: &ObjectKey, successes: u64) -> bool {
+        *self.failing.entry(object.clone()).or_insert(successes) < successes
+    }
+
+    /// Whether the write of an object can start beside the slow ones and `running` others.
+    pub(crate) fn may_start(&self, object: &ObjectKey, running: usize) -> bool {
+        let writes = running + self.slow.len();
+        if self.slow.contains_key(object) || running >= CONCURRENCY || writes >= 2 * CONCURRENCY {
+            return false;
+        }
+        writes < CONCURRENCY || {
+            let lane = self.lane(object);
+            self.slow.values().all(|slow| *slow != lane)
+        }
+    }
+
+    /// Records that a write continues in the background.
+    pub(crate) fn slow_write_began(&mut self, object: &ObjectKey) {
+        self.slow.insert(object.clone(), self.lane(object));
+    }
+
+    pub(crate) fn slow_write_ended(&mut self, object: ObjectKey, must_repeat: bool) {
+        self.slow.remove(&object);
+        if must_repeat {
+            self.written.remove(&object);
+            self.returned.push(object);
+        }
+    }
+
+    fn lane(&self, object: &ObjectKey) -> Lane {
+        (self.tenants.tenant_of(&object.namespace), Kind::of(object))
     }
 
     /// Splits changes into those to write now, in order, and objects whose status can wait.

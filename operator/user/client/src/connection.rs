@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::anyhow;
 use futures::future::BoxFuture;
@@ -20,6 +21,11 @@ use crate::http1::{self, Body, Stream};
 pub trait Connector: fmt::Display + Send + Sync {
     /// A new stream.
     fn connect(&self) -> BoxFuture<'_, anyhow::Result<Link>>;
+
+    /// Returns the time that a request gets in addition, because a slow server opens the streams.
+    fn extra_time(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 /// An open stream.

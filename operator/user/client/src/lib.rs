@@ -116,9 +116,10 @@ impl Endpoint {
             self.idle.lock().push(connection);
             Ok(response)
         };
-        tokio::time::timeout(TIMEOUT, request)
+        let limit = TIMEOUT + self.connector.extra_time();
+        tokio::time::timeout(limit, request)
             .await
-            .context("no answer within 10 seconds")
+            .with_context(|| format!("no answer within {} seconds", limit.as_secs()))
             .and_then(|response| response)
             .with_context(|| {
                 let shown = path.split_at_checked(200).map_or(path, |(start, _)| start);

@@ -1,13 +1,13 @@
 //! Requests to the API server, each as the user who has caused it.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use api::{Kind, ObjectKey};
 use api_telemetry::Chain;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt, Limited};
+use operator_kubeconfig::REQUEST_TIMEOUT;
 use operator_write::Collection;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -15,8 +15,6 @@ use tokio::sync::Semaphore;
 use crate::failure::{Failure, Result};
 use crate::metrics::{Limit, Metrics};
 
-/// Time for a request. Admission webhooks can take 30 s, but a user does not wait that long.
-const TIMEOUT: Duration = Duration::from_secs(20);
 /// Requests at the same time. Further ones wait.
 const REQUESTS_MAX: usize = 32;
 /// An object has at most 1.5 MiB in etcd.
@@ -81,7 +79,7 @@ impl ApiServer {
                 .to_string()
                 .trim_end_matches('/')
                 .to_owned(),
-            client: operator_kubeconfig::client(config)?,
+            client: operator_kubeconfig::client(config, "shardway-console")?,
             turns: Arc::new(Semaphore::new(REQUESTS_MAX)),
             metrics: Arc::clone(metrics),
         })
@@ -194,7 +192,7 @@ impl AsUser<'_> {
                 body: serde_json::from_slice(&body).unwrap_or_default(),
             })
         };
-        let answer: Result<Answer> = tokio::time::timeout(TIMEOUT, exchange)
+        let answer: Result<Answer> = tokio::time::timeout(REQUEST_TIMEOUT, exchange)
             .await
             .map_err(|_| failed("timeout".into()))?;
         match answer? {

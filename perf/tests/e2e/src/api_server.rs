@@ -1,6 +1,6 @@
 //! A fake API server. Each replica has its own; they share one store. Each request has its own connection and thread.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
@@ -32,6 +32,10 @@ pub struct ApiServer {
     silenced_at: Mutex<Option<Instant>>,
     /// The plural of a kind for which new requests get 403.
     pub forbidden: Mutex<Option<&'static str>>,
+    /// How long each new request waits, as in a queue of API Priority and Fairness.
+    pub delay: Mutex<Duration>,
+    /// The `User-Agent` of each request; empty if it has none.
+    pub user_agents: Mutex<BTreeSet<String>>,
     /// Method and path of each write.
     pub writes: Mutex<Vec<String>>,
 }
@@ -41,6 +45,7 @@ struct Request {
     method: String,
     path: String,
     query: BTreeMap<String, String>,
+    user_agent: String,
     is_apply: bool,
     body: Value,
 }
@@ -60,6 +65,8 @@ impl ApiServer {
             frozen: Mutex::default(),
             silenced_at: Mutex::default(),
             forbidden: Mutex::default(),
+            delay: Mutex::default(),
+            user_agents: Mutex::default(),
             writes: Mutex::default(),
         });
         let shared = Arc::clone(&server);
@@ -91,6 +98,11 @@ impl ApiServer {
 
     fn serve(&self, mut stream: &TcpStream) -> io::Result<()> {
         let request = Request::read(stream)?;
+        if !request.method.is_empty() {
+            self.user_agents.lock().insert(request.user_agent.clone());
+        }
+        let delay = *self.delay.lock();
+        std::thread::sleep(delay);
         let [namespace, plural, name] = request.target();
         let (code, body) = match (request.method.as_str(), plural, name) {
             _ if *self.forbidden.lock() == Some(plural) => status(403, "Forbidden"),
@@ -221,6 +233,11 @@ impl Request {
             query: query
                 .map(|(name, value)| (name.to_owned(), value.replace("%2F", "/")))
                 .collect(),
+            user_agent: head
+                .lines()
+                .find_map(|line| line.strip_prefix("user-agent: "))
+                .unwrap_or_default()
+                .to_owned(),
             is_apply: head.contains("apply-patch"),
             body: serde_json::from_slice(&body).unwrap_or_default(),
         })

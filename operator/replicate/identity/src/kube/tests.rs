@@ -17,6 +17,8 @@ use crate::TokenReviewer;
 struct FakeApi {
     objects: Mutex<BTreeMap<String, Value>>,
     down: AtomicBool,
+    /// How long each request waits.
+    delay: Duration,
     /// The next read of the Secret does not find it, as if another replica created it right after.
     race: AtomicBool,
     writes: Mutex<Vec<String>>,
@@ -33,6 +35,7 @@ impl FakeApi {
     }
 
     async fn respond(&self, request: Request<Body>) -> Response<Body> {
+        tokio::time::sleep(self.delay).await;
         let (head, body) = request.into_parts();
         let body = body.collect_bytes().await.unwrap();
         let path = head.uri.path().to_owned();
@@ -91,6 +94,17 @@ async fn start(api: &Arc<FakeApi>, settings: &Settings) -> Opened {
     let opened = open(api.client(), settings);
     let opened = tokio::time::timeout(Duration::from_secs(20), opened);
     opened.await.unwrap().unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_start_waits_for_a_slow_api_server() {
+    let api = Arc::new(FakeApi {
+        delay: Duration::from_secs(6),
+        ..FakeApi::default()
+    });
+    let folder = tempfile::tempdir().unwrap();
+    start(&api, &settings(0, folder.path())).await;
+    assert!(api.writes.lock()[0].ends_with("/shardway-ca"));
 }
 
 #[tokio::test]

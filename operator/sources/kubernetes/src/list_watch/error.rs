@@ -1,5 +1,7 @@
 //! Failures of a watch.
 
+use std::time::Duration;
+
 use kube::core::Status;
 
 /// Why a list or a watch failed.
@@ -44,12 +46,24 @@ impl WatchError {
     pub(crate) fn code(&self) -> Option<u16> {
         Some(self.status()?.code)
     }
+
+    /// Whether the API server has no time for the request. This says nothing about its state.
+    pub(crate) fn is_overload(&self) -> bool {
+        matches!(self, Self::Incomplete) || matches!(self.code(), Some(429 | 503))
+    }
+
+    /// Returns the pause for which the API server has asked.
+    pub(crate) fn retry_after(&self) -> Duration {
+        self.status()
+            .map_or(Duration::ZERO, crate::client::retry_after)
+    }
 }
 
 impl From<kube::Error> for WatchError {
     fn from(error: kube::Error) -> Self {
         match error {
             kube::Error::Api(status) => Self::Refused(status),
+            error if crate::client::is_unanswered(&error) => Self::Incomplete,
             error => Self::Request(Box::new(error)),
         }
     }

@@ -217,6 +217,14 @@ async fn an_object_that_our_types_reject_does_not_stop_the_watch() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_deletion_that_a_frozen_watch_cache_hides_causes_a_list() {
+    let (api_server, script) = start(1).await;
+    (script.lock().version, script.lock().objects) = (11, 0);
+    pass(125).await;
+    assert!(script.lock().lists == 2 && api_server.take_reconnect_request());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_frozen_watch_cache_causes_a_list_on_new_connections() {
     let (api_server, script) = start(600).await;
     pass(300).await;

@@ -248,3 +248,38 @@ async fn many_references_need_few_requests_at_a_time_and_survive_an_overloaded_a
     let secrets = source.watches.values().filter(|of| of.kind == Kind::Secret);
     assert_eq!(secrets.count(), 1, "one watch for all namespaces");
 }
+
+#[tokio::test(start_paused = true)]
+async fn namespaces_share_the_discovery_and_too_many_are_a_note() {
+    let mut counts = Vec::new();
+    for namespaces in [1, NAMESPACES_MAX + 1] {
+        let lookups = Arc::new(parking_lot::Mutex::new(0));
+        let counter = Arc::clone(&lookups);
+        // No CRD is installed.
+        let client = crate::fake::slow_client(move |(_, path, _): &Request| {
+            if path.contains("watch=true") && !path.contains("sendInitialEvents") {
+                return (Duration::from_secs(60), empty(path));
+            } else if path.contains('?') {
+                return (Duration::ZERO, empty(path));
+            }
+            *counter.lock() += 1;
+            (Duration::ZERO, error(404, "NotFound"))
+        });
+        let settings = Settings {
+            namespaces: (0..namespaces)
+                .map(|number| format!("team-{number}"))
+                .collect(),
+            ..Settings::default()
+        };
+        let mut source = KubeSource::start(ApiServer::with_client(client), &settings);
+        let problems = source.initial().await.batch.problems;
+        let note = problems
+            .iter()
+            .find(|problem| problem.message.contains("`namespaces`"));
+        let expected = (namespaces > NAMESPACES_MAX).then_some(false);
+        assert_eq!(note.map(|note| note.is_error), expected);
+        let _ = tokio::time::timeout(Duration::from_secs(12), source.next()).await;
+        counts.push(*lookups.lock());
+    }
+    assert!(counts[0] > 0 && counts[1] < 2 * counts[0], "{counts:?}");
+}

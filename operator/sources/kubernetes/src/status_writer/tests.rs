@@ -249,3 +249,131 @@ async fn a_refused_object_waits_alone() {
         assert!(backlog.is_empty());
     }
 }
+
+fn change_in(namespace: &str, name: usize) -> Change {
+    Change {
+        object: Kind::Gateway.object(namespace, &name.to_string()),
+        ..change("", "True", 1)
+    }
+}
+
+/// A writer with Events. `trouble` has the delay and the error code for each write in the namespace
+/// `troubled`. Also returns the writes that were not rejected.
+fn troubled(trouble: (u64, Option<u16>)) -> (StatusWriter, Arc<Mutex<Vec<Request>>>) {
+    let writes = Arc::<Mutex<Vec<Request>>>::default();
+    let seen = Arc::clone(&writes);
+    let client = fake::slow_client(move |request| {
+        let (method, path, body) = request;
+        let is_troubled = *method != Method::GET && path.contains("/troubled/");
+        let (seconds, code) = if is_troubled { trouble } else { (0, None) };
+        let reply = match code {
+            Some(code) => fake::error(code, "no room"),
+            None if *method == Method::POST => Some((201, body.clone())),
+            None => Some((200, Server::default().object())),
+        };
+        if *method != Method::GET && code.is_none() {
+            seen.lock().push(request.clone());
+        }
+        (Duration::from_secs(seconds), reply)
+    });
+    let events = EventRecorder::start(client.clone(), "operator-0", Default::default());
+    (leading(client).with_events(events), writes)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_webhook_that_holds_the_writes_of_one_tenant_delays_no_other() {
+    let (writer, writes) = troubled((30, None));
+    let began = Instant::now();
+    let (errors, mut backlog) = writer
+        .write((0..100).map(|name| change_in("troubled", name)).collect())
+        .await;
+    assert_eq!((errors.len(), backlog.len()), (0, 100 - CONCURRENCY));
+    assert!(writer.shortlist(&mut backlog).is_empty());
+    writer.write(vec![change_in("other", 0)]).await;
+    assert!(began.elapsed() < Duration::from_secs(2));
+    assert!(
+        writes
+            .lock()
+            .iter()
+            .any(|(_, path, _)| path.contains("/other/"))
+    );
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    assert_eq!(
+        writer.counts.written.load(Ordering::Relaxed),
+        1 + CONCURRENCY as u64
+    );
+    assert_eq!(writer.shortlist(&mut backlog).len(), 100 - CONCURRENCY);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_that_fails_late_is_reported_and_repeated() {
+    let (writer, _) = troubled((30, Some(504)));
+    let (errors, mut backlog) = writer.write(vec![change_in("troubled", 0)]).await;
+    assert!(errors.is_empty() && backlog.is_empty());
+    tokio::time::sleep(Duration::from_secs(32)).await;
+    assert_eq!(
+        writer.shortlist(&mut backlog),
+        [change_in("troubled", 0).object]
+    );
+    assert_eq!(writer.counts.failed.load(Ordering::Relaxed), 1);
+    let problems = writer.problems();
+    assert!(problems[0].is_error && problems[0].message.contains("no room (504)"));
+    let deleted = Change {
+        status: None,
+        ..change_in("troubled", 0)
+    };
+    writer.write(vec![deleted]).await;
+    assert_eq!(writer.problems(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_object_that_fails_while_others_are_written_waits_alone() {
+    let (writer, _) = troubled((0, Some(500)));
+    let failing = || vec![change_in("troubled", 0)];
+    for _ in 0..2 {
+        assert!(!writer.write(failing()).await.0[0].is_refusal());
+    }
+    writer.write(vec![change_in("other", 0)]).await;
+    assert!(writer.write(failing()).await.0[0].is_refusal());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refused_status_is_an_event() {
+    let (server, writer) = server(1);
+    let client = writer.client.lock().clone().unwrap();
+    let writer = writer.with_events(EventRecorder::start(client, "0", Default::default()));
+    let watched = serde_json::from_value(server.lock().object()).unwrap();
+    writer
+        .recent
+        .watched(&key("web"), Some(StoredStatus::of(&watched)));
+    server.lock().errors = vec![403];
+    writer.write(vec![change("web", "True", 1)]).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let (_, _, event) = server.lock().requests.pop().unwrap();
+    assert_eq!(event["reason"], "WriteFailed");
+    assert_eq!(
+        event["note"],
+        "the API server refuses the status: Rejected (403)"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_events_of_one_namespace_delay_no_other_and_are_reported_for_a_while() {
+    let (writer, writes) = troubled((30, Some(403)));
+    for (namespace, name) in [("troubled", 0), ("troubled", 1), ("other", 0)] {
+        let regarding = Regarding {
+            object: change_in(namespace, name).object,
+            version: "v1".into(),
+            uid: format!("{namespace}-{name}"),
+        };
+        let events = writer.events.as_ref().unwrap();
+        events.record(regarding, EventType::Warning, &Reason::Invalid.into(), "no");
+    }
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(writes.lock().len(), 1);
+    tokio::time::sleep(Duration::from_secs(60)).await;
+    let problems = writer.problems();
+    assert!(matches!(&problems[..], [note] if !note.is_error && note.message.contains("no room")));
+    tokio::time::sleep(Duration::from_mins(11)).await;
+    assert_eq!(writer.problems(), []);
+}

@@ -1,4 +1,6 @@
-//! A new leader whose view of the API server is old.
+//! A new leader whose view of the API server is old, or whose API server is slow.
+
+use std::time::Duration;
 
 use perf_e2e::wait_for;
 
@@ -81,6 +83,31 @@ fn a_new_leader_that_may_not_read_what_it_has_missed_restarts() {
         &format!("a leader after the exit of {ended}"),
         || (group.endpoints("later", "ready").len() == 2).then_some(()),
     );
+}
+
+#[test]
+fn a_slow_api_server_causes_no_handover() {
+    let mut group = Group::start(Vec::new());
+    for server in &group.api_servers {
+        *server.delay.lock() = Duration::from_secs(7);
+    }
+    let leader = group.leader();
+    wait_for("the note about the slow server", || {
+        let problems = group.admin(leader, "/api/v1/problems");
+        problems.contains("s for a request").then_some(())
+    });
+    group.change_and_wait("steady");
+    group.kill(leader);
+    group.change_and_wait("steady");
+    for replica in 0..3 {
+        let log = group.log(replica);
+        for line in ["API server does not answer", "transferring the leadership"] {
+            assert!(!log.contains(line), "{line}");
+        }
+        let agents = group.api_servers[replica].user_agents.lock();
+        let own = concat!("shardway-operator/", env!("CARGO_PKG_VERSION"), " (");
+        assert!(agents.len() == 1 && agents.iter().all(|agent| agent.starts_with(own)));
+    }
 }
 
 #[test]
