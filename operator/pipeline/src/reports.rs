@@ -89,7 +89,11 @@ impl Pipeline {
             }
             RolloutReport::Endpoints(gateway, shards) => {
                 if let Some(services) = &mut self.services {
-                    services.set_confirmations(gateway, shards);
+                    let changes_status = services.unreachable(&gateway) != shards.unreachable;
+                    services.set_confirmations(gateway.clone(), shards);
+                    if changes_status {
+                        self.update_statuses_of(&gateway, &[]);
+                    }
                 }
             }
             // `Propagated` names the missing shards.

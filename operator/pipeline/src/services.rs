@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api::condition::Reason;
 use api::wake::{WakeAction, Workload};
-use api::{GatewayKey, PortKey, Revision, TenantDirectory};
+use api::{GatewayKey, PortKey, Revision, ShardId, TenantDirectory};
 use api_pool::PoolSize;
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
@@ -137,10 +137,16 @@ impl GatewayServices {
 
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
         self.stale.insert(gateway.clone());
-        match shards.confirmed.is_empty() {
+        match shards == Confirmations::default() {
             true => self.confirmations.remove(&gateway),
             false => self.confirmations.insert(gateway, shards),
         };
+    }
+
+    /// The shards without contact that can still get connections of a Gateway.
+    pub(crate) fn unreachable(&self, gateway: &GatewayKey) -> &[ShardId] {
+        let shards = self.confirmations.get(gateway);
+        shards.map_or(&[], |shards| &shards.unreachable)
     }
 
     pub(crate) fn pool(&self) -> Option<PoolSpec> {
@@ -436,6 +442,7 @@ fn with_endpoints(
     let Confirmations {
         confirmed,
         withdrawn,
+        unreachable: _,
     } = reported.cloned().unwrap_or_default();
     let unconfirmed = shards
         .iter()

@@ -360,7 +360,7 @@ impl StatusProjector {
         }
     }
 
-    /// A generation of a policy is programmed once the shards have served it. Later changes of routes do not revoke this.
+    /// A generation of a policy is programmed once all shards have served it. Later changes of routes do not revoke this.
     fn wait_for_rollout(&self, policy: &ObjectKey, ancestor: &mut AncestorStatus) {
         let Some(gateway) = ancestor
             .gateway
@@ -370,11 +370,11 @@ impl StatusProjector {
             return;
         };
         let generation = observed_generation(&ancestor.conditions);
+        // A shard that has missed the rollout can still get requests, and lacks a new restriction.
         let is_served = self.reason_to_wait(policy).is_none()
-            && self
-                .progress
-                .gateway(gateway)
-                .is_some_and(|progress| progress.serves(progress.committed));
+            && self.progress.gateway(gateway).is_some_and(|progress| {
+                progress.serves(progress.committed) && progress.shards.missing.is_empty()
+            });
         if !is_served
             && !written::is_programmed(&self.statuses.read(), policy, ancestor, generation)
         {
@@ -411,6 +411,9 @@ impl StatusProjector {
                 .then(|| self.statuses.read().get(object))
                 .flatten()
                 .unwrap_or_default(),
+            unreachable: view
+                .services
+                .map_or(Vec::new(), |services| services.unreachable(key).to_vec()),
             committed: progress.committed,
             propagated: progress.propagated,
             waiting: refused

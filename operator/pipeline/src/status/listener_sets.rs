@@ -64,6 +64,7 @@ pub(super) fn listener_sets_of(delta: &GatewayDelta) -> impl Iterator<Item = Lis
 fn common_part(facts: &GatewayFacts) -> GatewayFacts {
     GatewayFacts {
         shards: facts.shards.clone(),
+        unreachable: facts.unreachable.clone(),
         propagated: facts.propagated.min(Revision(1)),
         not_placed: facts.not_placed.clone(),
         ports: facts.ports.clone(),

@@ -133,6 +133,9 @@ pub struct Confirmations {
     pub confirmed: Vec<ShardId>,
     /// Shards that have been unconfirmed for some seconds, and must get no new connections.
     pub withdrawn: Vec<ShardId>,
+    /// Shards that have been without contact for some seconds, but that the limits keep from being
+    /// withdrawn. Their connections may fail, so the status must name them.
+    pub unreachable: Vec<ShardId>,
 }
 
 /// The shards of a Gateway, from its placement.
@@ -140,7 +143,9 @@ pub struct Confirmations {
 pub struct GatewayShards {
     /// Shards in the EndpointSlices of the Gateway: they receive its traffic.
     pub endpoints: Vec<ShardId>,
-    /// These, and the joining and leaving shards, in ascending order.
+    /// Shards that the Gateway leaves. They receive traffic until the load balancers have followed.
+    pub leaving: Vec<ShardId>,
+    /// Both, and the joining shards, in ascending order.
     pub all: Vec<ShardId>,
 }
 
@@ -172,6 +177,7 @@ fn shards_in(value: Option<&[u8]>) -> GatewayShards {
         Some(Ok(Fact::Placement(placement))) => GatewayShards {
             all: placement.all_shards(),
             endpoints: placement.shards,
+            leaving: placement.leaving,
         },
         _ => GatewayShards::default(),
     }

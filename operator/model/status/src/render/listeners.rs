@@ -159,6 +159,17 @@ impl Listeners<'_> {
 
     /// `Programmed` of the whole object, once at least one of its listeners can be served. `subject` begins the message.
     pub(super) fn all_programmed(&self, subject: &str) -> Condition {
+        let acknowledged = self.acknowledged(subject);
+        if acknowledged.reason != Reason::Programmed || self.facts.unreachable.is_empty() {
+            return acknowledged;
+        }
+        let names = super::names(&self.facts.unreachable);
+        let message = format!("the operator has no contact with {names}; requests can fail there");
+        self.programmed_with_reason(true, message)
+    }
+
+    /// `Programmed` by the acknowledgements alone, which stay facts when their shards are lost.
+    fn acknowledged(&self, subject: &str) -> Condition {
         if !self.is_served() {
             return self.during_rollout(&self.facts.before_rollout);
         }

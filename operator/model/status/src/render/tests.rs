@@ -184,6 +184,11 @@ fn a_gateway_is_not_programmed_until_its_service_has_an_address() {
             given.clone()
         )
     );
+    let without_contact = GatewayFacts {
+        unreachable: vec![ShardId(0)],
+        ..facts.clone()
+    };
+    assert_eq!(of(&without_contact).0, pair("True", Reason::Partial));
     // One of two addresses cannot be assigned.
     facts.not_placed = Some((Reason::AddressNotUsable, "192.0.2.1 is not ours".into()));
     assert_eq!(

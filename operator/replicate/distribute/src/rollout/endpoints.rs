@@ -10,6 +10,8 @@
 //! A shard without a stream is withdrawn even if no route changes, because it misses the endpoints of backends. If many shards are
 //! silent, the fault is probably in the control plane, and the other shards could not take their load. The exception is a whole zone
 //! without streams: Kubernetes needs most of a minute to notice its loss.
+//!
+//! A shard without a stream or without reports that is not withdrawn is reported as unreachable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -39,6 +41,8 @@ pub(super) struct Endpoints {
     pub(super) heard_at: BTreeMap<ShardId, Duration>,
     /// Shards whose reports are overdue, with the time of the last one. Empty if they are too many to withdraw.
     silent: BTreeMap<ShardId, Duration>,
+    /// All shards whose reports are overdue, however many they are.
+    unheard: BTreeSet<ShardId>,
 }
 
 impl Endpoints {
@@ -52,8 +56,8 @@ impl Endpoints {
             .filter(|_| are_few)
             .filter_map(|shard| Some((*shard, *self.heard_at.get(shard)?)));
         let silent = BTreeMap::from_iter(silent);
-        let has_changed = self.silent != silent;
-        self.silent = silent;
+        let has_changed = self.silent != silent || self.unheard != shards;
+        (self.silent, self.unheard) = (silent, shards);
         has_changed
     }
 
@@ -112,7 +116,7 @@ impl Rollout {
         changed
             .filter_map(|gateway| {
                 let shards = self.update_endpoints(&gateway, now);
-                let before = match shards.confirmed.is_empty() {
+                let before = match shards == Confirmations::default() {
                     true => self.endpoints.reported.remove(&gateway),
                     false => self
                         .endpoints
@@ -172,8 +176,22 @@ impl Rollout {
             })
             .collect();
         let has_enough = since.len() <= progress.endpoint_shards.len() / 2;
-        let withdrawn = overdue(&since, now)
+        let withdrawn: Vec<ShardId> = overdue(&since, now)
             .filter(|shard| has_enough && self.endpoints.withdrawable.contains(shard))
+            .collect();
+        let endpoints = &self.endpoints;
+        let reported = endpoints.reported.get(gateway);
+        let has_no_contact = |shard: &ShardId| {
+            // At the last check, so that a shard does not appear here just before it is withdrawn.
+            let is_overdue = overdue(&since, endpoints.checked_at).any(|other| other == *shard);
+            // The end of a silent stream does not begin a new wait.
+            let was_unreachable = reported.is_some_and(|last| last.unreachable.contains(shard));
+            endpoints.unheard.contains(shard)
+                || (!self.live.contains(shard) && (is_overdue || was_unreachable))
+        };
+        let unreachable = progress.endpoint_shards.iter().copied();
+        let unreachable = unreachable
+            .filter(|shard| has_no_contact(shard) && !withdrawn.contains(shard))
             .collect();
         if !since.is_empty() {
             self.endpoints
@@ -183,6 +201,7 @@ impl Rollout {
         Confirmations {
             confirmed,
             withdrawn,
+            unreachable,
         }
     }
 }

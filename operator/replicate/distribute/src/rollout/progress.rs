@@ -76,6 +76,8 @@ pub(super) struct Progress {
     pub(super) shards: BTreeMap<ShardId, Answers>,
     /// Shards in the Gateway's EndpointSlices: they receive its traffic.
     pub(super) endpoint_shards: BTreeSet<ShardId>,
+    /// Shards that can still receive its traffic after a move.
+    leaving: Vec<ShardId>,
     /// Revision at which the placement was committed or read.
     placed: Revision,
     /// Shards in the last [`RolloutReport::Moving`] for this placement.
@@ -115,6 +117,7 @@ impl Progress {
             .map(|shard| (*shard, answers(shard)))
             .collect();
         self.endpoint_shards = placed.endpoints.iter().copied().collect();
+        self.leaving.clone_from(&placed.leaving);
         self.placed = at;
         self.reported_serving = None;
     }
@@ -332,10 +335,11 @@ impl Progress {
                 .get(shard)
                 .is_some_and(|answers| answers.acknowledged >= self.propagated)
         };
+        // A leaving shard counts only while it would answer with an older revision.
+        let behind = self.leaving.iter().filter(|shard| !serves(shard));
+        let counted = self.endpoint_shards.iter().chain(behind).copied();
         // An acknowledgement stays a fact when its stream closes.
-        let shards = reported
-            .shards
-            .updated(&Coverage::of(self.endpoint_shards.iter().copied(), serves));
+        let shards = reported.shards.updated(&Coverage::of(counted, serves));
         if !is_new && shards == reported.shards {
             return None;
         }

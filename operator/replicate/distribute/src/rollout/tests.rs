@@ -16,6 +16,7 @@ fn place(rollout: &mut Rollout, shards: &[u32], others: &[u32], at: u64) -> Vec<
     all.sort_unstable();
     let placed = GatewayShards {
         endpoints: shards.iter().copied().map(ShardId).collect(),
+        leaving: Vec::new(),
         all,
     };
     rollout.placed(&gateway(), &placed, Revision(at), MS * 10)
@@ -394,6 +395,25 @@ fn a_gateway_without_an_active_revision_can_move_at_once() {
 }
 
 #[test]
+fn a_leaving_shard_that_lacks_the_revision_is_missing_until_it_has_left() {
+    let mut rollout = rollout(3);
+    let placed = GatewayShards {
+        endpoints: vec![ShardId(0), ShardId(1)],
+        leaving: vec![ShardId(2)],
+        all: (0..3).map(ShardId).collect(),
+    };
+    rollout.placed(&gateway(), &placed, Revision(2), MS);
+    rollout.disconnected(ShardId(2), MS);
+    commit(&mut rollout, 5, MS);
+    rollout.activated(&gateway(), Revision(5), false, MS);
+    rollout.acknowledged(ShardId(0), &gateway(), Revision(5), MS);
+    let effects = rollout.acknowledged(ShardId(1), &gateway(), Revision(5), MS);
+    assert!(effects.contains(&propagated(5, (2, 3), 0)), "{effects:?}");
+    let effects = place(&mut rollout, &[0, 1], &[], 6);
+    assert_eq!(effects, [propagated(5, (2, 2), 0)]);
+}
+
+#[test]
 fn a_silent_joining_shard_is_fenced_and_does_not_count() {
     let mut rollout = serving();
     rollout.connected(ShardId(2), MS * 4);
@@ -580,6 +600,56 @@ fn the_shards_of_a_lost_zone_lose_their_traffic_above_the_limit() {
 }
 
 #[test]
+fn shards_without_contact_are_unreachable_unless_they_are_withdrawn() {
+    let both = [0, 1].map(ShardId);
+    for (lost, is_silent, expected) in [(1, true, 0), (1, false, 0), (2, true, 2), (2, false, 2)] {
+        let mut rollout = rollout(2);
+        commit(&mut rollout, 5, MS);
+        rollout.activated(&gateway(), Revision(5), false, MS);
+        for shard in both {
+            rollout.acknowledged(shard, &gateway(), Revision(5), MS);
+            rollout.heard(shard, MS);
+        }
+        let (lost, others) = both.split_at(lost);
+        let mut unreachable = Vec::new();
+        let mut check = |rollout: &mut Rollout, ms: u32, expected: usize| {
+            for shard in others {
+                rollout.heard(*shard, ms * MS);
+            }
+            for report in rollout.endpoint_reports(ms * MS) {
+                if let RolloutReport::Endpoints(_, shards) = report {
+                    unreachable = shards.unreachable;
+                }
+            }
+            assert_eq!(
+                unreachable,
+                both[..expected],
+                "{lost:?}, {is_silent}, {ms} ms"
+            );
+        };
+        let disconnect = |rollout: &mut Rollout, ms: u32| {
+            for shard in lost {
+                rollout.disconnected(*shard, ms * MS);
+            }
+        };
+        if !is_silent {
+            disconnect(&mut rollout, 1);
+        }
+        check(&mut rollout, 2, 0);
+        check(&mut rollout, 4000, 0);
+        check(&mut rollout, 6000, expected);
+        disconnect(&mut rollout, 6500);
+        check(&mut rollout, 7000, expected);
+        check(&mut rollout, 8000, expected);
+        for shard in lost {
+            rollout.connected(*shard, 9000 * MS);
+            rollout.acknowledged(*shard, &gateway(), Revision(5), 9000 * MS);
+        }
+        check(&mut rollout, 9000, 0);
+    }
+}
+
+#[test]
 fn a_shard_that_stops_reporting_loses_its_traffic_although_its_stream_is_open() {
     for (silent, withdrawn) in [(0, 0), (1, 1), (2, 0)] {
         let mut rollout = rollout(2);
@@ -608,6 +678,7 @@ fn with_a_silent_shard(gateways: usize, first_prepared: usize) -> Rollout {
     let shards = vec![ShardId(0), ShardId(1)];
     let placed = GatewayShards {
         endpoints: shards.clone(),
+        leaving: Vec::new(),
         all: shards,
     };
     for number in 0..gateways {

@@ -492,9 +492,10 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         ],
         Reason::Partial => vec![
             yes(types::PROGRAMMED, "Gateway, ListenerSet, listener",
-                "Only some shards serve the Gateway; the message names the missing ones. The \
-                 status stays True, because tools remove the DNS records of Gateways that are \
-                 not programmed.")
+                "Only some shards serve the Gateway, or shards that still get its connections have \
+                 had no contact with the operator for 5 s. The message names them. The status \
+                 stays True, because tools remove the DNS records of Gateways that are not \
+                 programmed.")
                 .fix("See `shardway shards`."),
             no(types::PROPAGATED, "route",
                 "Only some shards serve this generation; the message names the missing ones.")
@@ -611,8 +612,8 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         ],
         Reason::Reconciling => vec![
             no(types::PROGRAMMED, "ClientPolicy, SecurityPolicy, TrafficPolicy",
-                "The shards of the Gateway do not serve this generation yet.")
-                .fix("Wait."),
+                "At least one shard of the Gateway does not serve this generation yet.")
+                .fix("Wait. If the state lasts, read `Programmed` of the Gateway."),
         ],
         Reason::Recovered => vec![
             normal("Gateway, ListenerSet, route",
