@@ -25,6 +25,8 @@ jobs:
           - neighbours
           - suites
           - local
+          - searches
+          - fuzz
           - installation
           - release
     uses: ./.github/workflows/ci.yml

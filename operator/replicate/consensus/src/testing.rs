@@ -53,11 +53,13 @@ impl StateMachine for Recorder {
     }
 }
 
-/// Returns the seeds to run: only `CONSENSUS_SEED` if set, otherwise the first `CONSENSUS_SEEDS` or `default`.
+/// Returns the seeds to run: only `CONSENSUS_SEED` if set, otherwise `CONSENSUS_SEEDS` or `default`
+/// seeds from `CONSENSUS_FIRST_SEED` or 0.
 pub(crate) fn seeds(default: u64) -> Range<u64> {
     let number = |name| Some(std::env::var(name).ok()?.parse::<u64>().unwrap());
+    let first = number("CONSENSUS_FIRST_SEED").unwrap_or(0);
     match number("CONSENSUS_SEED") {
         Some(seed) => seed..seed + 1,
-        None => 0..number("CONSENSUS_SEEDS").unwrap_or(default),
+        None => first..first + number("CONSENSUS_SEEDS").unwrap_or(default),
     }
 }

@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 use std::{fs, io};
 
 use crate::setup;
-use crate::workspace::{cargo, root, run, target};
+use crate::workspace::{cargo, failed_tests, root, run, target};
 
 /// The instrumentation that libFuzzer needs. It also works with stable Rust.
 const INSTRUMENTATION: &[&str] = &[
@@ -19,7 +20,7 @@ const INSTRUMENTATION: &[&str] = &[
     "-Coverflow-checks",
 ];
 
-const TARGETS: [&str; 6] = [
+pub(crate) const TARGETS: [&str; 6] = [
     "hello",
     "http3",
     "log",
@@ -40,47 +41,77 @@ pub(crate) struct Options {
     /// Seconds to search
     #[arg(long, default_value_t = 600)]
     seconds: u64,
+    /// Seed of the mutations [default: a random one, which libFuzzer prints]
+    #[arg(long)]
+    seed: Option<u32>,
     /// Write the smallest set of inputs with the same coverage to perf/tests/fuzz/inputs
     #[arg(long)]
     keep: bool,
 }
 
-/// Fuzzes one target. Inputs from earlier runs stay in the target folder.
 pub(crate) fn start(options: &Options) -> Result<(), String> {
-    setup::build_tools()?;
-    setup::packages(&[("g++", "/usr/bin/g++")])?;
     let name = options.name.as_str();
-    let committed = root().join(format!("perf/tests/fuzz/inputs/{name}.txt"));
-    let found = target().join("fuzz/corpus").join(name);
-    let failed = |error: io::Error| format!("{}: {error}", committed.display());
-    unpack(&committed, &found).map_err(failed)?;
-    let program = build()?;
-    let fuzzer = || {
-        let mut fuzzer = Command::new(&program);
-        fuzzer
-            .env("SHARDWAY_FUZZ_TARGET", name)
-            .current_dir(target().join("fuzz"))
-            .args(["-timeout=10", "-rss_limit_mb=2048", "-max_len=16384"]);
-        fuzzer
-    };
-    let mut search = fuzzer();
-    search
-        .arg(format!("-max_total_time={}", options.seconds))
-        .arg("-print_final_stats=1")
-        .arg(&found);
-    run(search)?;
+    search(name, Duration::from_secs(options.seconds), options.seed)?;
     if options.keep {
         let smallest = target().join("fuzz/smallest").join(name);
         let _ = fs::remove_dir_all(&smallest);
         fs::create_dir_all(&smallest).map_err(|error| error.to_string())?;
-        let mut merge = fuzzer();
+        let mut merge = fuzzer(name)?;
         merge
             .args(["-set_cover_merge=1", "-use_counters=0"])
-            .args([&smallest, &found]);
+            .args([&smallest, &corpus(name)]);
         run(merge)?;
-        pack(&smallest, &committed).map_err(failed)?;
+        let committed = committed(name);
+        pack(&smallest, &committed).map_err(|error| format!("{}: {error}", committed.display()))?;
     }
     Ok(())
+}
+
+/// Fuzzes one target. Inputs from earlier runs stay in the target folder.
+pub(crate) fn search(name: &str, budget: Duration, seed: Option<u32>) -> Result<(), String> {
+    setup::build_tools()?;
+    provide_compiler()?;
+    let committed = committed(name);
+    unpack(&committed, &corpus(name))
+        .map_err(|error| format!("{}: {error}", committed.display()))?;
+    let failed = failed_tests();
+    fs::create_dir_all(&failed).map_err(|error| format!("create {}: {error}", failed.display()))?;
+    let mut search = fuzzer(name)?;
+    search
+        .arg(format!("-max_total_time={}", budget.as_secs()))
+        .arg(format!(
+            "-artifact_prefix={}/fuzz-{name}-",
+            failed.display()
+        ))
+        .args(seed.map(|seed| format!("-seed={seed}")))
+        .arg("-print_final_stats=1")
+        .arg(corpus(name));
+    run(search).map_err(|error| match seed {
+        Some(seed) => format!("{error}; repeat it: cargo xtask fuzz {name} --seed {seed}"),
+        None => error,
+    })
+}
+
+/// libFuzzer is written in C++.
+pub(crate) fn provide_compiler() -> Result<(), String> {
+    setup::packages(&[("g++", "/usr/bin/g++")])
+}
+
+fn committed(name: &str) -> PathBuf {
+    root().join(format!("perf/tests/fuzz/inputs/{name}.txt"))
+}
+
+fn corpus(name: &str) -> PathBuf {
+    target().join("fuzz/corpus").join(name)
+}
+
+fn fuzzer(name: &str) -> Result<Command, String> {
+    let mut fuzzer = Command::new(build()?);
+    fuzzer
+        .env("SHARDWAY_FUZZ_TARGET", name)
+        .current_dir(target().join("fuzz"))
+        .args(["-timeout=10", "-rss_limit_mb=2048", "-max_len=16384"]);
+    Ok(fuzzer)
 }
 
 /// Writes each line of `file`, an input in hexadecimal, to its own file in `folder`.

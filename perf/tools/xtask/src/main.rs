@@ -6,6 +6,7 @@ mod audit;
 mod bench;
 mod build;
 mod cache;
+mod chaos;
 mod cluster;
 mod docs;
 mod fuzz;
@@ -118,6 +119,13 @@ enum Task {
     },
     /// Simulate three operators and their shards under faults: `sim --seeds 10000`, or `sim --seed 7 --log`
     Sim(sim::Options),
+    /// Run real operators and shards under random faults and edits for at most 5 minutes, and check their history (needs root)
+    #[command(disable_help_flag = true)]
+    Chaos {
+        /// Flags of shardway-chaos, such as --seconds 7200 or --seed 7 (--help lists them)
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<OsString>,
+    },
     /// Build cert-manager, Flagger and other tools, test Shardway with them, and write perf/results/neighbours.md
     Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
@@ -164,6 +172,7 @@ fn main() -> ExitCode {
         Task::Fault { arguments } => cluster::fault(arguments),
         Task::Release { arguments } => release::start(&arguments),
         Task::Sim(options) => sim::start(&options),
+        Task::Chaos { arguments } => chaos::start(&arguments),
         Task::Neighbours(options) => neighbours::start(&options),
         Task::Fuzz(options) => fuzz::start(&options),
         Task::Bench { arguments } => bench::start(arguments),

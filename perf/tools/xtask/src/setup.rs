@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use perf_testing::Counterpart;
 
 use crate::workspace::{root, run, unpacked_protoc};
+use crate::{cache, machine};
 
 /// Installs the missing ones of these Debian packages. Each is given with a program on the PATH, or with the absolute path of a file.
 pub(crate) fn packages(packages: &[(&str, &str)]) -> Result<(), String> {
@@ -28,6 +29,13 @@ pub(crate) fn packages(packages: &[(&str, &str)]) -> Result<(), String> {
 pub(crate) fn program(name: &str, package: &str) -> Result<PathBuf, String> {
     packages(&[(package, name)])?;
     find(name).ok_or_else(|| format!("{name} is not on the PATH"))
+}
+
+/// Returns the path of a program of conda-forge, which is installed in the cache the first time.
+pub(crate) fn from_conda(packages: perf_conda::Packages, program: &str) -> Result<PathBuf, String> {
+    machine::conda()?;
+    let bin = packages.install(&cache::tools());
+    Ok(bin.map_err(|error| error.to_string())?.join(program))
 }
 
 /// Whether a stage can have the packages that `provide` installs. Root always can, so a failed installation fails the stage itself.

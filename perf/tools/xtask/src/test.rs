@@ -3,8 +3,8 @@
 //! ```text
 //!   check        format, lints, and the unit and socket tests that a change can affect
 //!   test         the product only: format, lints, the page, unit and socket tests, the main paths
-//!   test --ci    also the harnesses, all real processes, a browser, one cluster, instructions and
-//!                the simulation
+//!   test --ci    also the harnesses, all real processes, a browser, one cluster, instructions,
+//!                the simulation, and one minute of random faults
 //!   test --full  independent jobs, of which the first is `--ci`
 //! ```
 
@@ -21,6 +21,7 @@ mod nextest;
 mod options;
 mod passed;
 mod processes;
+mod searches;
 mod stages;
 mod tiers;
 mod tools;

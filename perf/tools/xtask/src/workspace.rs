@@ -25,6 +25,11 @@ pub(crate) fn target() -> PathBuf {
     root().join(target)
 }
 
+/// The folder for the logs and inputs of failed tests, which the workflows upload.
+pub(crate) fn failed_tests() -> PathBuf {
+    target().join("test/failed")
+}
+
 /// Whether this is a run of a CI system.
 pub(crate) fn is_ci() -> bool {
     std::env::var_os("CI")

@@ -55,7 +55,7 @@ fn run_all(
 
 #[test]
 fn no_seed_violates_an_invariant() {
-    // `cargo xtask test --full` runs 1,000.
+    // `cargo xtask test --full` runs other seeds.
     let seeds = seeds(200);
     let runs = seeds.end - seeds.start;
     let counts = run_all(seeds, None).unwrap_or_else(|(seed, error)| {

@@ -5,6 +5,7 @@
 pub(crate) const HARNESSES: &[&str] = &[
     "operator-sim",
     "perf-bench",
+    "perf-chaos",
     "perf-cluster",
     "perf-fault",
     "perf-fuzz",

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::stages::Stages;
 use crate::cluster;
-use crate::workspace::{self, debug_programs, target};
+use crate::workspace::{self, debug_programs, failed_tests, target};
 
 /// The default of [`shared`].
 const SHARED: &str = "test";
@@ -134,7 +134,7 @@ fn keep_logs(stage: &str) {
     if !logs.exists() {
         return;
     }
-    let kept = target().join("test/failed").join(stage.replace(' ', "-"));
+    let kept = failed_tests().join(stage.replace(' ', "-"));
     let _ = fs::remove_dir_all(&kept);
     let _ = fs::create_dir_all(&kept);
     let mut copy = Command::new("cp");

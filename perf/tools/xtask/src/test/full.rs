@@ -11,8 +11,8 @@ use super::cluster_lock::shared;
 use super::in_cluster::{self, conformance};
 use super::install;
 use super::nextest::Nextest;
-use super::stages;
 use super::tiers::{self, Run};
+use super::{searches, stages};
 use crate::workspace::{self, cargo, debug_programs, root, target};
 use crate::{build, machine, node, setup, suites};
 
@@ -34,7 +34,9 @@ pub(super) const JOBS: &[Job] = &[
     Job { name: "conformance",  run: conformance_suites,   description: "our conformance tests, and the four reports" },
     Job { name: "neighbours",   run: neighbours,           description: "other tools beside Shardway" },
     Job { name: "suites",       run: public_suites,        description: "the public suites" },
-    Job { name: "local",        run: local,                description: "further seeds, documentation tests, the Go modules, observe" },
+    Job { name: "local",        run: local,                description: "documentation tests, the Go modules, observe" },
+    Job { name: "searches",     run: searches::systems,    description: "the simulations, the histories and chaos, with new seeds" },
+    Job { name: "fuzz",         run: searches::decoders,   description: "each fuzz target, with a new seed" },
     Job { name: "installation", run: installation,         description: "an installation of the last commit with Cargo" },
     Job { name: "release",      run: release,              description: "a release, and the slow tests with its programs" },
 ];
@@ -139,15 +141,7 @@ fn public_suites(run: &mut Run<'_>) -> Result<(), String> {
 }
 
 fn local(run: &mut Run<'_>) -> Result<(), String> {
-    let Run {
-        stages, nextest, ..
-    } = run;
-    stages.run("further seeds", || {
-        let mut raft = nextest.command("test(=simulation::tests::no_seed_violates_an_invariant)");
-        raft.env("CONSENSUS_SEEDS", "1000");
-        workspace::run(raft)?;
-        workspace::run(tiers::simulation(tiers::FURTHER_SEEDS))
-    })?;
+    let stages = &mut run.stages;
     stages.run("documentation tests", || {
         let mut command = cargo();
         command.args(["test", "--locked", "--workspace", "--doc"]);

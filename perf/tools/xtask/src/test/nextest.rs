@@ -16,10 +16,13 @@ pub(super) const UNIT: &str =
 /// The tests that start their own cluster.
 pub(super) const CLUSTER: &str = "binary_id(perf-cluster::cluster) & not test(/^chart::/)";
 
+/// The property test of the generated histories.
+pub(super) const HISTORIES: &str = "(binary_id(operator-planner::histories) & test(/^no_history/))";
+
 /// The generated histories and the simulation of Raft. Like the simulation of the control plane,
 /// they compute for minutes.
 const SEARCHES: [&str; 2] = [
-    "(binary_id(operator-planner::histories) & test(/^no_history/))",
+    HISTORIES,
     "(package(operator-consensus) & test(/^simulation::/))",
 ];
 

@@ -9,12 +9,12 @@ use super::stages::Reuse;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
     /// Run what CI runs: also the tests of the benchmarks and harnesses, the other tests with real
-    /// processes, the browser, instruction counts, the simulation, and as root a real cluster
+    /// processes, the browser, instruction counts, the simulation, and as root chaos and a real cluster
     #[arg(long)]
     ci: bool,
     /// Run all jobs: that of --ci, the other cluster tests, all faults, the conformance reports, the
-    /// public suites, observe, the neighbours, an installation with Cargo and a release. This takes
-    /// hours. It leaves out the stages that have passed with the current files
+    /// public suites, observe, the neighbours, searches with new seeds, an installation with Cargo
+    /// and a release. This takes hours. It leaves out the stages that have passed with the current files
     #[arg(long)]
     pub(super) full: bool,
     /// With --full, run only this job; can be repeated

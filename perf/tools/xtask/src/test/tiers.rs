@@ -16,8 +16,6 @@ const SHARD: &str = "optimised shard";
 
 /// The seeds of the simulation in CI.
 const FIRST_SEEDS: &[&str] = &["--seeds", "100"];
-/// The seeds that `--full` adds.
-pub(super) const FURTHER_SEEDS: &[&str] = &["--first", "100", "--seeds", "200"];
 
 /// What the stages of the higher tiers use, after the build of the whole workspace.
 pub(super) struct Run<'a> {
@@ -82,6 +80,7 @@ pub(super) fn ci(run: &mut Run<'_>) -> Result<(), String> {
     stages.run("the console in a browser", || {
         nextest.run_processes(processes::BROWSER)
     })?;
+    stages.run("chaos with a fixed seed", || chaos(&["--ci"]))?;
 
     stages.wait_for(CLUSTER_PROGRAMS)?;
     in_cluster::chart(stages, nextest, lock)?;
@@ -99,6 +98,13 @@ pub(super) fn ci(run: &mut Run<'_>) -> Result<(), String> {
 
 fn instructions() -> Result<(), String> {
     let mut command = bench::instructions(&[])?;
+    command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
+    workspace::run(command)
+}
+
+/// Runs real processes under random faults.
+pub(super) fn chaos(flags: &[&str]) -> Result<(), String> {
+    let mut command = crate::chaos::command(flags);
     command.env(perf_testing::SKIPPED_FILE, stages::skipped_file());
     workspace::run(command)
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use perf_testing::Counterpart;
 
 use crate::workspace::{root, target};
-use crate::{cache, machine, npm, page, setup};
+use crate::{cache, npm, page, setup};
 
 /// The folder of the scripts that test policies with other programs.
 pub(super) const SCRIPTS: &str = "perf/tests/e2e/counterparts";
@@ -67,12 +67,7 @@ fn for_unit_tests() -> Variables {
         ),
     ];
     let from_conda = tools.map(|(counterpart, packages, program)| {
-        let install = || {
-            machine::conda()?;
-            let bin = packages.install(&cache::tools());
-            Ok(bin.map_err(|error| error.to_string())?.join(program))
-        };
-        (counterpart, install())
+        (counterpart, setup::from_conda(packages, program))
     });
     let curl = (Counterpart::Http3Curl, setup::http3_curl(&cache::tools()));
     variables(from_conda.into_iter().chain([curl]))

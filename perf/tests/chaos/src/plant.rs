@@ -1,0 +1,18 @@
+//! Faults that prove the rules. The history does not contain them, and the product cannot repair
+//! or report them. [pure]
+
+/// A planted fault. It begins when the system has started, and never ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Plant {
+    /// New generations of a route keep the previous version in their responses
+    LostUpdate,
+    /// Restrictions admit each client
+    LostRestriction,
+    /// The load balancer sends the requests of one tenant to the ports of another one
+    CrossedPorts,
+    /// The workers of one shard stop. Its container never restarts, and the operators lose the API
+    /// server, so the statuses and the EndpointSlices stay as they are
+    StuckWorker,
+    /// An operator is killed, and never restarts
+    LostOperator,
+}

@@ -1,0 +1,86 @@
+//! The checker: a history → its violations. [pure]
+
+mod convergence;
+mod coverage;
+mod freshness;
+mod honesty;
+mod isolation;
+mod restrictions;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::time::Duration;
+
+pub(crate) use self::convergence::unsettled;
+pub(crate) use self::coverage::Coverage;
+use crate::edit::Tenant;
+use crate::history::History;
+use crate::settings::Settings;
+
+/// A promise of the product, or a demand on the run. Each has a module with its name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rule {
+    Freshness,
+    Restrictions,
+    Isolation,
+    Honesty,
+    Convergence,
+    Coverage,
+}
+
+/// The first place at which a history breaks a rule.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Violation {
+    pub(crate) rule: Rule,
+    pub(crate) at: Duration,
+    pub(crate) tenant: Option<Tenant>,
+    pub(crate) text: String,
+}
+
+impl Rule {
+    /// The rules that later events cannot satisfy again, so a run can end at their violation.
+    pub(crate) const AT_ANY_TIME: [Self; 4] = [
+        Self::Freshness,
+        Self::Restrictions,
+        Self::Isolation,
+        Self::Honesty,
+    ];
+    /// The rules for a complete history.
+    pub(crate) const AT_THE_END: [Self; 2] = [Self::Convergence, Self::Coverage];
+
+    fn check(self, history: &History, settings: &Settings) -> Option<Violation> {
+        let (at, tenant, text) = match self {
+            Self::Freshness => freshness::check(history),
+            Self::Restrictions => restrictions::check(history),
+            Self::Isolation => isolation::check(history),
+            Self::Honesty => honesty::check(history, settings.slack),
+            Self::Convergence => convergence::check(history),
+            Self::Coverage => coverage::check(history, settings.length),
+        }?;
+        Some(Violation {
+            rule: self,
+            at,
+            tenant,
+            text,
+        })
+    }
+}
+
+/// What the module of a rule returns: the time, the tenant and the description of a violation.
+type Finding = (Duration, Option<Tenant>, String);
+
+/// The first violation of each of these rules.
+pub(crate) fn check(rules: &[Rule], history: &History, settings: &Settings) -> Vec<Violation> {
+    rules
+        .iter()
+        .filter_map(|rule| rule.check(history, settings))
+        .collect()
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (rule, at) = (self.rule, self.at.as_secs_f64());
+        write!(f, "violation of {rule:?} at {at:.3} s: {}", self.text)
+    }
+}
