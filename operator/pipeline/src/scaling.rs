@@ -45,6 +45,7 @@ impl Pipeline {
         if let Some(services) = &self.services {
             services.set_pool_size(size.clone());
             services.publish_backend_services(&self.planner);
+            services.publish_failures();
             services.scale_workloads(self.planner.check_workloads(now, &reports));
         }
         let assignments = Arc::new(self.planner.allocator().assignments().clone());

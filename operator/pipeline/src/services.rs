@@ -135,6 +135,17 @@ impl GatewayServices {
         self.backend_services.set_missing(missing.collect());
     }
 
+    /// Passes the failed writes that have no status of their own to the ShardPool.
+    pub(crate) fn publish_failures(&self) {
+        let of_classes = self.class_finalizers.iter();
+        let of_classes = of_classes.flat_map(ClassFinalizers::failures);
+        let of_ports = self.port_list.as_ref().and_then(PortList::failure);
+        let failures = of_classes
+            .chain(of_ports)
+            .chain(self.backend_services.failures());
+        self.pool_controller.set_failures(failures.collect());
+    }
+
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
         self.stale.insert(gateway.clone());
         match shards == Confirmations::default() {
@@ -346,17 +357,20 @@ impl GatewayServices {
         self.observed.get(gateway)?.endpoint_shards.as_deref()
     }
 
-    /// Adds the address of a Gateway's Service to its status. `written` are the addresses in the current status.
+    /// Adds the address of a Gateway's Service to its status. `written` are the addresses in the current status,
+    /// and `written_problem` is what it says about the Service and the EndpointSlices.
     pub(crate) fn add_to(
         &self,
         gateway: &GatewayKey,
         facts: &mut GatewayFacts,
         written: impl FnOnce() -> Vec<StatusAddress>,
+        written_problem: impl FnOnce() -> Option<(Reason, String)>,
     ) {
         facts.has_service = true;
         let Some(observed) = self.observed.get(gateway) else {
             // A new leader renders the statuses before it has compared the Services.
             facts.addresses = written();
+            facts.not_placed = facts.not_placed.take().or_else(written_problem);
             return;
         };
         let addresses = observed.addresses.iter().map(|address| StatusAddress {
@@ -365,7 +379,11 @@ impl GatewayServices {
             routability: address.routability.into(),
         });
         facts.addresses = addresses.collect();
-        if let Some(problem) = &observed.problem {
+        if observed.is_untried
+            && let Some(problem) = written_problem()
+        {
+            facts.not_placed = Some(problem);
+        } else if let Some(problem) = &observed.problem {
             match problem.reason {
                 Reason::PartiallyAssigned => {
                     facts.partially_assigned = Some(problem.message.clone());

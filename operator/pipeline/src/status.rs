@@ -23,7 +23,7 @@ use operator_placement::PlanError;
 use operator_planner::{Planner, TenantStatus, routes_of};
 use operator_status::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, Statuses, class_status, defect,
-    gateway_status, listener_set_status, route_status,
+    gateway_status, listener_set_status, route_status, written_problem,
 };
 use operator_translate::policies_of_gateway;
 use operator_translate::status::{
@@ -460,9 +460,12 @@ impl StatusProjector {
             facts.not_placed = error.map(|(_, error)| (reason(error), error.to_string()));
         }
         if let Some(services) = view.services {
-            services.add_to(key, facts, || {
-                written::addresses(&self.statuses.read(), &gateway_object(key))
-            });
+            services.add_to(
+                key,
+                facts,
+                || written::addresses(&self.statuses.read(), &gateway_object(key)),
+                || written_problem(&self.statuses.read().get(&gateway_object(key))?),
+            );
         }
     }
 

@@ -15,6 +15,9 @@ const MUST_NOT_BE_TRUE: [&str; 4] = [
     types::DEGRADED,
 ];
 
+/// Reasons of `Programmed` that never follow from another condition.
+const WRITE_FAILURES: [Reason; 2] = [Reason::EndpointsStale, Reason::WriteFailed];
+
 /// A condition that reports a mistake.
 #[derive(Debug, Clone, Eq)]
 pub struct Defect {
@@ -119,6 +122,7 @@ pub fn defects(status: &Value) -> Vec<Defect> {
                 reason.is_in(&[Reason::ListenersNotValid, Reason::ListenersNotResolved]);
             let follows = is_summary && !found.is_empty()
                 || condition["type"] == types::PROGRAMMED
+                    && !reason.is_in(&WRITE_FAILURES)
                     && (position > 0 || prefix.is_empty() && !found.is_empty());
             if !follows && found.iter().all(|other| other.message != message) {
                 found.push(Defect {

@@ -1,5 +1,6 @@
 //! The problems of an Ingress, in its own terms. They come from its conversion, and from the statuses of the derived objects. [pure]
 
+use api::condition::messages::is_waiting_for_address;
 use api::condition::{Reason, types};
 use api::ingress::annotations_of;
 use api::{FieldPath, Problem};
@@ -12,6 +13,7 @@ use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
 use crate::defect::{Defect, replaced_restrictions, translated_defects};
+use crate::render::GatewayFacts;
 
 /// Problems of one Ingress. Each is an Event.
 const DEFECTS_MAX: usize = 16;
@@ -71,6 +73,20 @@ pub fn ingress_defects(
     all.retain(|one| seen.insert(one.message.clone()));
     all.truncate(DEFECTS_MAX);
     all
+}
+
+/// The problem of the Service or the EndpointSlices of the shared address, which an Ingress has too.
+pub fn shared_address_defect(front: &GatewayFacts) -> Option<Defect> {
+    let (reason, message) = front.not_placed.as_ref().filter(|_| front.has_service)?;
+    let own_reason = if *reason == Reason::EndpointsStale {
+        Reason::EndpointsStale
+    } else {
+        Reason::ParentNotProgrammed
+    };
+    (!is_waiting_for_address(*reason, message)).then(|| {
+        let message = format!("the Gateway of the shared address is not programmed: {message}");
+        Defect::new(types::DEGRADED, own_reason, message)
+    })
 }
 
 /// [`replaced_restrictions`] of the policies that an Ingress is converted to.

@@ -26,12 +26,12 @@ pub mod verdict;
 
 pub use defect::{Defect, defect, defects, replaced_restrictions, translated_defects};
 pub use folder::{StatusFolder, WriteError};
-pub use ingress::{ingress_defects, ingress_replacements};
+pub use ingress::{ingress_defects, ingress_replacements, shared_address_defect};
 pub use outline::RouteParent;
 pub use problems::status_problems;
 pub use render::{
     GatewayFacts, ListenerFacts, ParentFacts, StatusAddress, class_status, gateway_status,
-    listener_set_status, rollout_condition, route_status,
+    listener_set_status, rollout_condition, route_status, written_problem,
 };
 pub use statuses::{Change, Statuses};
 pub use times::keep_transition_times;

@@ -13,7 +13,7 @@ use api::{Coverage, PortKey, Revision, ShardId};
 use operator_translate::status::ClassStatus;
 use serde_json::{Value, json};
 
-pub use self::gateway::gateway_status;
+pub use self::gateway::{gateway_status, written_problem};
 pub use self::listener_set::listener_set_status;
 pub use self::route::{rollout_condition, route_status};
 
@@ -69,7 +69,7 @@ pub struct GatewayFacts {
     pub committed: Revision,
     /// Newest revision that all live shards serve.
     pub propagated: Revision,
-    /// Why the Gateway has no address or no port: a reason of `Programmed`, and a message.
+    /// Why the Gateway has no address, no port or stale endpoints: a reason of `Programmed`, and a message.
     pub not_placed: Option<(Reason, String)>,
     /// Why some of the requested addresses are missing, if others are assigned.
     pub partially_assigned: Option<String>,

@@ -11,6 +11,7 @@ use api_snapshot::tenancy::Sharing;
 use operator_ingress::{Report, version};
 use operator_status::{
     Defect, GatewayFacts, ParentFacts, defects, ingress_defects, rollout_condition,
+    shared_address_defect,
 };
 use operator_translate::status::Condition;
 use serde_json::{Value, json};
@@ -89,6 +90,8 @@ impl StatusProjector {
                 },
             );
         problems.extend(missing_input(view, &report));
+        let addresses = self.addresses(view, &report);
+        problems.extend(shared_address_defect(&addresses));
         let mut conditions =
             Vec::from_iter(problems.iter().map(|one| one.to_condition(generation)));
         let mut propagated = json!(self.propagated(view, key, &report, generation));
@@ -97,7 +100,6 @@ impl StatusProjector {
                 .acknowledged(key, (&version, generation), &problems)
                 .unwrap_or(propagated);
         }
-        let addresses = self.addresses(view, &report);
         let is_served = propagated["status"] == "True" || propagated["reason"] == Reason::Partial;
         conditions.insert(0, propagated);
         let replaced = operator_status::ingress_replacements(view.planner.translation(), &report);

@@ -1,17 +1,20 @@
 //! Writes a headless Service for each XBackend with a selector, so that Kubernetes finds its pods. Kubernetes deletes it with its owner.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::{EXPERIMENTAL_GROUP, MANAGED_BY_LABEL, ObjectKey, TenantDirectory, TenantId};
-use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
+use k8s_openapi::api::core::v1::{ObjectReference, Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::Client;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::requests::apply;
+use crate::failures::{FailedWrite, Failures};
+use crate::requests::{Failure, apply};
 use crate::tasks::Tasks;
 
 /// Pause after each write: at most 20 per second.
@@ -39,6 +42,7 @@ pub struct BackendService {
 /// A handle of the task, which stops when the handle is dropped.
 pub struct BackendServices {
     work: watch::Sender<Work>,
+    failures: Arc<Mutex<Failures<BackendService>>>,
     _tasks: Tasks,
 }
 
@@ -54,9 +58,14 @@ impl BackendServices {
     pub fn start(tenants: TenantDirectory) -> Self {
         let (work, receiver) = watch::channel(Work::default());
         let mut tasks = Tasks::default();
-        tasks.spawn("backend services", run(receiver, tenants));
+        let failures = Arc::default();
+        tasks.spawn(
+            "backend services",
+            run(receiver, tenants, Arc::clone(&failures)),
+        );
         Self {
             work,
+            failures,
             _tasks: tasks,
         }
     }
@@ -73,10 +82,31 @@ impl BackendServices {
     pub fn set_missing(&self, missing: Vec<BackendService>) {
         self.work.send_modify(|work| work.missing = missing);
     }
+
+    /// Returns the writes that keep failing.
+    pub fn failures(&self) -> Vec<FailedWrite> {
+        let failures = self.failures.lock();
+        let failed = failures.problems().map(|(service, problem)| FailedWrite {
+            message: problem.message.clone(),
+            owner: Some(ObjectReference {
+                api_version: Some(format!("{EXPERIMENTAL_GROUP}/v1alpha1")),
+                kind: Some(service.owner.kind.to_string()),
+                namespace: Some(service.owner.namespace.to_string()),
+                name: Some(service.owner.name.to_string()),
+                uid: Some(service.uid.clone()),
+                ..ObjectReference::default()
+            }),
+        });
+        failed.collect()
+    }
 }
 
 /// Each round writes one Service of each tenant: one that has not been tried yet, or the one that was tried longest ago.
-async fn run(mut work: watch::Receiver<Work>, tenants: TenantDirectory) {
+async fn run(
+    mut work: watch::Receiver<Work>,
+    tenants: TenantDirectory,
+    failures: Arc<Mutex<Failures<BackendService>>>,
+) {
     let mut tried: BTreeMap<BackendService, Option<Instant>> = BTreeMap::new();
     let mut client = None;
     loop {
@@ -89,6 +119,9 @@ async fn run(mut work: watch::Receiver<Work>, tenants: TenantDirectory) {
                 .iter()
                 .map(|service| (service.clone(), tried.get(service).copied().flatten()))
                 .collect();
+            failures
+                .lock()
+                .retain(|service| tried.contains_key(service));
         }
         let mut due: Vec<_> = tried
             .iter_mut()
@@ -107,14 +140,22 @@ async fn run(mut work: watch::Receiver<Work>, tenants: TenantDirectory) {
             continue;
         };
         for (service, tried_at) in round.into_values() {
-            write(client, service).await;
+            let began = Instant::now();
+            if let Err(failure) = write(client, service).await {
+                tracing::warn!(object = %service.owner, error = failure.error, "cannot write the Service of a backend; retrying");
+                failures
+                    .lock()
+                    .record(service.clone(), &failure, began, Instant::now());
+            } else {
+                failures.lock().remove(service);
+            }
             *tried_at = Some(Instant::now());
             tokio::time::sleep(PAUSE).await;
         }
     }
 }
 
-async fn write(client: &Client, desired: &BackendService) {
+async fn write(client: &Client, desired: &BackendService) -> Result<(), Failure> {
     let BackendService {
         owner,
         uid,
@@ -162,7 +203,5 @@ async fn write(client: &Client, desired: &BackendService) {
             .flatten()
             .any(|owner| owner.uid == desired.uid)
     };
-    if let Err(failure) = apply(client, is_ours, service, None).await {
-        tracing::warn!(object = %desired.owner, error = failure.error, "cannot write the Service of a backend; retrying");
-    }
+    apply(client, is_ours, service, None).await.map(drop)
 }

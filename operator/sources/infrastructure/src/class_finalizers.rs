@@ -3,13 +3,17 @@
 //! Source: gateway-api v1 `GatewayClassFinalizerGatewaysExist`.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use crate::failures::{FailedWrite, Failures};
 use crate::requests::{Failure, with_timeout};
 use crate::tasks::Tasks;
 
@@ -20,6 +24,7 @@ const INTERVAL: Duration = Duration::from_secs(30);
 /// A handle of the task, which stops when the handle is dropped.
 pub struct ClassFinalizers {
     inputs: watch::Sender<Inputs>,
+    failures: Arc<Mutex<Failures<String>>>,
     _tasks: Tasks,
 }
 
@@ -35,9 +40,11 @@ impl ClassFinalizers {
     pub fn start() -> Self {
         let (inputs, receiver) = watch::channel(Inputs::default());
         let mut tasks = Tasks::default();
-        tasks.spawn("class finalizers", run(receiver));
+        let failures = Arc::default();
+        tasks.spawn("class finalizers", run(receiver, Arc::clone(&failures)));
         Self {
             inputs,
+            failures,
             _tasks: tasks,
         }
     }
@@ -54,20 +61,38 @@ impl ClassFinalizers {
             std::mem::replace(&mut inputs.is_used, is_used) != inputs.is_used
         });
     }
+
+    /// Returns the writes that keep failing.
+    pub fn failures(&self) -> Vec<FailedWrite> {
+        let failures = self.failures.lock();
+        let problems = failures.problems();
+        problems
+            .map(|(_, problem)| FailedWrite::new(&problem.message))
+            .collect()
+    }
 }
 
-async fn run(mut inputs: watch::Receiver<Inputs>) {
+async fn run(mut inputs: watch::Receiver<Inputs>, failures: Arc<Mutex<Failures<String>>>) {
     while let Ok(Ok(())) | Err(_) = tokio::time::timeout(INTERVAL, inputs.changed()).await {
         let Inputs { client, is_used } = inputs.borrow_and_update().clone();
+        failures.lock().retain(|class| is_used.contains_key(class));
         let Some(client) = client else { continue };
         for (class, is_used) in is_used {
-            if let Err(Failure { error, .. }) = write(&client, &class, is_used).await {
-                tracing::warn!(
-                    class,
-                    error,
-                    "cannot write the finalizer of a GatewayClass; retrying"
-                );
-            }
+            let began = Instant::now();
+            let Err(failure) = write(&client, &class, is_used).await else {
+                failures.lock().remove(&class);
+                continue;
+            };
+            tracing::warn!(
+                class,
+                error = failure.error,
+                "cannot write the finalizer of a GatewayClass; retrying"
+            );
+            let failure =
+                failure.during(format_args!("write the finalizer of GatewayClass {class}"));
+            failures
+                .lock()
+                .record(class, &failure, began, Instant::now());
         }
     }
 }

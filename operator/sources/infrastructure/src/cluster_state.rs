@@ -2,12 +2,15 @@
 //!
 //! The namespace and name of its Service identify a Gateway here.
 
+mod attempts;
 mod membership;
 mod plan;
 mod served;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 
+use api::condition::Reason;
 use api::target_port::{PortExposure, TargetPort};
 use api::{GatewayKey, PoolKey, ShardId};
 use api_pool::Family;
@@ -15,6 +18,7 @@ use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::runtime::watcher::Event;
 
+use self::attempts::Attempts;
 pub use self::served::Served;
 use crate::address::{assigned, reported};
 use crate::desired::{Departure, Desired};
@@ -26,20 +30,38 @@ use crate::shards::Shards;
 use crate::slices::{SLICES_MAX, resolve_unconfirmed, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
 
+/// The objects of a Gateway that have one queue, one back-off and one limit of concurrent writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Lane {
+    Service,
+    Slices,
+}
+
+impl Lane {
+    pub(crate) const ALL: [Self; 2] = [Self::Service, Self::Slices];
+}
+
 /// A write to the API server. The string is the uid of the existing object; `None` creates the object.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Write {
     ApplyService(Box<Service>, Option<String>),
     ApplySlice(Box<EndpointSlice>, Option<String>),
     DeleteService(ObjectRef, String),
-    DeleteSlice(ObjectRef, String),
+    /// A slice with endpoints is emptied if it stays, for a refusal or a finalizer.
+    DeleteSlice {
+        slice: ObjectRef,
+        uid: String,
+        has_endpoints: bool,
+    },
 }
 
 /// The result of a successful write.
 #[derive(Debug)]
 pub(crate) enum Written {
-    Service(Box<Service>),
-    Slice(Box<EndpointSlice>),
+    /// The answer, and the object that was applied, if any.
+    Service(Box<Service>, Option<Box<Service>>),
+    /// The answer, and the object that was applied, if any.
+    Slice(Box<EndpointSlice>, Option<Box<EndpointSlice>>),
     /// With the uid of the deleted object.
     DeletedService(ObjectRef, String),
     /// With the uid of the deleted object.
@@ -56,8 +78,7 @@ pub(crate) struct ClusterState {
     slices_by_service: RefIndex<ObjectRef>,
     shards: Shards,
     services_by_shard: RefIndex<ShardId>,
-    /// Why the API server rejected the last write for a Gateway.
-    rejections: BTreeMap<ObjectRef, Problem>,
+    attempts: Attempts,
 }
 
 impl ClusterState {
@@ -71,7 +92,7 @@ impl ClusterState {
             slices_by_service: RefIndex::default(),
             shards: Shards::new(&pool),
             services_by_shard: RefIndex::default(),
-            rejections: BTreeMap::new(),
+            attempts: Attempts::default(),
             pool,
         }
     }
@@ -96,13 +117,18 @@ impl ClusterState {
     /// Sets the desired state of a Gateway's objects. Returns its Service.
     pub(crate) fn set(&mut self, gateway: &GatewayKey, desired: Desired) -> ObjectRef {
         let service = ObjectRef::new(&gateway.namespace, &service_name(&gateway.name));
-        if !matches!(desired, Desired::Service(_)) {
-            self.rejections.remove(&service);
-        }
         if let Some(old) = self.desired.remove(&service) {
+            if discriminant(&old) != discriminant(&desired) {
+                // The writes that have failed are no longer wanted.
+                for lane in Lane::ALL {
+                    self.set_succeeded(lane, &service);
+                }
+            }
             for shard in old.shards() {
                 self.services_by_shard.remove(&shard, &service);
             }
+        } else if matches!(desired, Desired::Service(_)) {
+            self.attempts.begin(&service);
         }
         for shard in desired.shards() {
             self.services_by_shard.insert(shard, service.clone());
@@ -121,7 +147,7 @@ impl ClusterState {
     pub(crate) fn reset(&mut self) {
         self.desired.clear();
         self.services_by_shard.clear();
-        self.rejections.clear();
+        self.attempts = Attempts::default();
         self.is_complete = false;
     }
 
@@ -131,9 +157,13 @@ impl ClusterState {
             .retain(|_, desired| !matches!(desired, Desired::Deleted(_)));
     }
 
-    /// Forgets a Gateway if it was deleted. The caller has deleted all of its objects.
+    /// Forgets a Gateway if it was deleted and has no objects. No write for it may be in progress.
     pub(crate) fn finish_deletion(&mut self, service: &ObjectRef) {
-        if let Some(Desired::Deleted(_)) = self.desired.get(service) {
+        if let Some(Desired::Deleted(_)) = self.desired.get(service)
+            && Lane::ALL
+                .iter()
+                .all(|lane| self.plan(*lane, service).is_empty())
+        {
             self.desired.remove(service);
         }
     }
@@ -207,13 +237,15 @@ impl ClusterState {
     /// Applies the result of a write, which can arrive before the event of the watch.
     pub(crate) fn apply_written(&mut self, written: Written) {
         match written {
-            Written::Service(service) => {
-                self.services.update(*service);
-            }
-            Written::Slice(slice) => {
+            Written::Service(service, Some(sent)) => self.services.written(&sent, *service),
+            Written::Service(service, None) => drop(self.services.update(*service)),
+            Written::Slice(slice, sent) => {
                 let object = ObjectRef::of(&slice.metadata);
                 self.slices_by_service.insert(service_of(&slice), object);
-                self.slices.update(*slice);
+                match sent {
+                    Some(sent) => self.slices.written(&sent, *slice),
+                    None => drop(self.slices.update(*slice)),
+                }
             }
             Written::DeletedService(service, uid) => {
                 self.services.delete(&service, Some(&uid));
@@ -223,18 +255,6 @@ impl ClusterState {
                 if let Some(old) = change.and_then(|change| change.old) {
                     self.slices_by_service.remove(&service_of(&old), &slice);
                 }
-            }
-        }
-    }
-
-    /// Stores why the API server rejected a write; `None` if it did not.
-    pub(crate) fn set_rejection(&mut self, service: &ObjectRef, problem: Option<Problem>) {
-        match (problem, self.desired.get(service)) {
-            (Some(problem), Some(Desired::Service(_))) => {
-                self.rejections.insert(service.clone(), problem);
-            }
-            _ => {
-                self.rejections.remove(service);
             }
         }
     }
@@ -314,17 +334,35 @@ impl ClusterState {
         let desired = self.desired.get(service)?;
         let current = self.services.get(service);
         let current = current.filter(|current| current.metadata.deletion_timestamp.is_none());
+        let [is_service_due, are_slices_due] =
+            Lane::ALL.map(|lane| !self.plan(lane, service).is_empty());
+        let refused = self
+            .attempts
+            .service_problem(service)
+            .filter(|_| is_service_due);
+        let stale = self
+            .attempts
+            .slices_problem(service)
+            .filter(|_| are_slices_due);
+        let is_untried = refused.is_none()
+            && stale.is_none()
+            && (is_service_due && self.attempts.is_untried(Lane::Service, service)
+                || are_slices_due && self.attempts.is_untried(Lane::Slices, service));
         let (gateway, addresses, problem, shards) = match desired {
             Desired::Service(desired) => {
-                let rejection = self
-                    .rejections
-                    .get(service)
-                    .map(|problem| rejection(&desired.addresses, problem.clone()));
+                let refused = refused.map(|problem| rejection(&desired.addresses, problem.clone()));
                 let (addresses, problem) = reported(desired, current);
+                let failure = match (stale, refused) {
+                    (Some(stale), Some(refused)) => Some(Problem {
+                        reason: Reason::EndpointsStale,
+                        message: format!("{}; {}", stale.message, refused.message),
+                    }),
+                    (stale, refused) => stale.or(refused),
+                };
                 (
                     &desired.gateway,
                     addresses,
-                    rejection.or(problem),
+                    failure.or(problem),
                     desired.shards.clone(),
                 )
             }
@@ -336,12 +374,16 @@ impl ClusterState {
             ),
             Desired::Deleted(_) => return None,
         };
-        let is_written = self.plan(service).is_empty() && !self.needs_leaving(service);
+        // A written Service can need other slices. One that cannot be written must not stop a move.
+        let is_written = !are_slices_due
+            && (!is_service_due || refused.is_some())
+            && !self.needs_leaving(service);
         Some(ObservedService {
             gateway: gateway.clone(),
             addresses,
             problem,
             endpoint_shards: is_written.then_some(shards),
+            is_untried,
         })
     }
 }

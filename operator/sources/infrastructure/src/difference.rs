@@ -41,6 +41,35 @@ pub(crate) fn differs<K: Resource + Serialize>(current: &K, desired: &K) -> bool
     !contains(&current, &desired)
 }
 
+/// Identifies what `current` has in the fields of `desired`, together with `desired` itself.
+///
+/// While it equals the fingerprint of the answer to a write, the same write would change nothing.
+pub(crate) fn fingerprint<K: Serialize>(current: &K, desired: &K) -> String {
+    // Both consist of plain data, which can always be serialized.
+    let [current, desired] =
+        [current, desired].map(|object| serde_json::to_value(object).unwrap_or_default());
+    hash(format!("{desired}{}", select(&current, &desired)).as_bytes())
+}
+
+/// The parts of `current` that `desired` has too. All of a list whose length differs.
+fn select(current: &Value, desired: &Value) -> Value {
+    match (current, desired) {
+        (Value::Object(current), Value::Object(desired)) => {
+            let fields = desired.iter().filter_map(|(name, desired)| {
+                Some((name.clone(), select(current.get(name)?, desired)))
+            });
+            fields.collect()
+        }
+        (Value::Array(current), Value::Array(desired)) if current.len() == desired.len() => {
+            let items = current.iter().zip(desired);
+            items
+                .map(|(current, desired)| select(current, desired))
+                .collect()
+        }
+        (current, _) => current.clone(),
+    }
+}
+
 fn contains(current: &Value, desired: &Value) -> bool {
     match (current, desired) {
         (Value::Object(current), Value::Object(desired)) => desired.iter().all(|(name, value)| {

@@ -72,6 +72,11 @@ pub(crate) fn labels(pool: &PoolKey, desired: &DesiredService) -> BTreeMap<Strin
     labels
 }
 
+/// Whether [`labels`] sets this label itself.
+pub(crate) fn is_own_label(name: &str) -> bool {
+    [GATEWAY_NAME, CLASS_NAME, MANAGED_BY, POOL, POOL_NAMESPACE].contains(&name)
+}
+
 /// Makes the Gateway the owner, so that Kubernetes deletes the object together with the Gateway.
 pub(crate) fn owner(desired: &DesiredService) -> OwnerReference {
     OwnerReference {

@@ -15,6 +15,9 @@
 //! - A Service or EndpointSlice that Shardway did not create is never changed, whatever its name.
 //! - A Service is deleted only after a quorum read of its Gateway, or to replace it when an immutable field changes.
 //! - A pod is added to the slices of a Gateway only after it has acknowledged the Gateway.
+//! - The slices of a Gateway follow its existing Service and the pods, whatever happens to a write of the Service.
+//! - What admission makes of an object is the desired state until our input changes.
+//! - A write that keeps failing is in the status of its Gateway, or else in that of the ShardPool.
 //! - A shard that serves a Gateway is not deleted, and no update replaces a working shard while another one is down.
 //!
 //! This crate deliberately does not know routes, Raft, or why a shard serves a Gateway.
@@ -25,6 +28,7 @@ mod class_finalizers;
 mod cluster_state;
 mod desired;
 mod difference;
+mod failures;
 mod labels;
 mod metrics;
 mod name;
@@ -49,6 +53,7 @@ pub use backend_services::{BackendService, BackendServices};
 pub use class_finalizers::ClassFinalizers;
 pub use cluster_state::Served;
 pub use desired::{DesiredService, RequestedAddress};
+pub use failures::FailedWrite;
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
 pub use pool::{PodSettings, PoolController, PoolSpec};
 pub use port_list::PortList;

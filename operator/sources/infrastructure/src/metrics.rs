@@ -10,12 +10,14 @@ use api_telemetry::names;
 pub(crate) struct Metrics {
     pub(crate) written: AtomicU64,
     pub(crate) deleted: AtomicU64,
-    /// Failures that the Gateway's status reports.
+    /// Writes that the API server has refused.
     pub(crate) refused: AtomicU64,
     /// Temporary failures.
     pub(crate) failed: AtomicU64,
-    /// Current length of the work queue.
+    /// Current length of the longer work queue.
     pub(crate) waiting: AtomicU64,
+    /// Gateways with stale EndpointSlices.
+    pub(crate) stale: AtomicU64,
 }
 
 impl Source for Metrics {
@@ -31,5 +33,7 @@ impl Source for Metrics {
         }
         let waiting = self.waiting.load(Ordering::Relaxed);
         sink.gauge(names::INFRASTRUCTURE_WAITING, &[], waiting as f64);
+        let stale = self.stale.load(Ordering::Relaxed);
+        sink.gauge(names::INFRASTRUCTURE_STALE, &[], stale as f64);
     }
 }

@@ -14,6 +14,9 @@ pub struct ObservedService {
     pub problem: Option<Problem>,
     /// Shards in the EndpointSlices; `None` while the desired ones are not written yet.
     pub endpoint_shards: Option<Vec<ShardId>>,
+    /// Whether a new leader has yet to try a write. The problem that the previous one has reported
+    /// may still hold.
+    pub is_untried: bool,
 }
 
 /// An entry of a Gateway's `status.addresses`.

@@ -1,9 +1,11 @@
 //! Runs the shards of this installation, as its ShardPool describes them.
 
 mod controller;
+mod events;
 mod gates;
 mod pods;
 mod reconciler;
+mod retries;
 mod security;
 mod stateful_set;
 mod status;
@@ -17,4 +19,4 @@ pub(crate) use stateful_set::shard_objects;
 pub use status::PoolSpec;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -21,9 +21,12 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::{Patch, PatchParams};
 use kube::runtime::events::{Event, EventType, Recorder};
 use kube::{Api, Client, Resource};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use crate::failures::{FailedWrite, Failures};
 use crate::requests::{FIELD_MANAGER, Failure, with_timeout};
 use crate::tasks::Tasks;
 
@@ -40,6 +43,7 @@ const NOTE_CHARS_MAX: usize = 250;
 pub struct PortList {
     inputs: watch::Sender<Inputs>,
     unlisted: Arc<Unlisted>,
+    failures: Arc<Mutex<Failures<()>>>,
     _tasks: Tasks,
 }
 
@@ -61,7 +65,9 @@ impl PortList {
     pub fn start(namespace: &str, name: &str) -> Self {
         let (inputs, receiver) = watch::channel(Inputs::default());
         let unlisted = Arc::new(Unlisted::default());
+        let failures = Arc::default();
         let writer = Writer {
+            failures: Arc::clone(&failures),
             namespace: namespace.into(),
             name: name.into(),
             unlisted: Arc::clone(&unlisted),
@@ -72,6 +78,7 @@ impl PortList {
         Self {
             inputs,
             unlisted,
+            failures,
             _tasks: tasks,
         }
     }
@@ -93,6 +100,13 @@ impl PortList {
         });
     }
 
+    /// Returns the write if it keeps failing.
+    pub fn failure(&self) -> Option<FailedWrite> {
+        Some(FailedWrite::new(
+            &self.failures.lock().problem(&())?.message,
+        ))
+    }
+
     /// The metric of the ports that the policy lacks.
     pub fn metrics(&self) -> Arc<dyn Source> {
         self.unlisted.clone()
@@ -110,6 +124,7 @@ struct Writer {
     namespace: String,
     name: String,
     unlisted: Arc<Unlisted>,
+    failures: Arc<Mutex<Failures<()>>>,
     /// The ports in the policy at its last read or write.
     listed: BTreeSet<PortKey>,
 }
@@ -124,13 +139,21 @@ impl Writer {
             } = inputs.borrow_and_update().clone();
             let Some(client) = client else {
                 self.unlisted.0.store(0, Ordering::Relaxed);
+                self.failures.lock().remove(&());
                 continue;
             };
+            let began = Instant::now();
             let result = Box::pin(self.write(&client, &ports, is_complete)).await;
             let unlisted = ports.difference(&self.listed).count();
             self.unlisted.0.store(unlisted, Ordering::Relaxed);
             if let Err(failure) = result {
                 Box::pin(self.report(client, &failure.error)).await;
+                let action = format!("write NetworkPolicy {}/{}", self.namespace, self.name);
+                self.failures
+                    .lock()
+                    .record((), &failure.during(action), began, Instant::now());
+            } else {
+                self.failures.lock().remove(&());
             }
             tokio::time::sleep(PAUSE).await;
         }

@@ -49,7 +49,7 @@ pub(crate) enum Outcome {
 }
 
 impl WorkQueue {
-    /// Adds an object that has changed. Does not end a delay, so that changes cause no additional load on a failing API server.
+    /// Adds an object that has changed. Does not end a delay: another controller may change it after each write.
     pub(crate) fn add(&mut self, object: &ObjectRef) {
         // `finish` adds it again.
         if self.in_progress.contains(object) {
@@ -94,6 +94,16 @@ impl WorkQueue {
     /// Starts an attempt.
     pub(crate) fn start(&mut self, object: &ObjectRef) {
         self.in_progress.insert(object.clone());
+    }
+
+    /// Whether an attempt for the object has started and not ended.
+    pub(crate) fn is_in_progress(&self, object: &ObjectRef) -> bool {
+        self.in_progress.contains(object)
+    }
+
+    /// Number of attempts that have started and not ended.
+    pub(crate) fn in_progress(&self) -> usize {
+        self.in_progress.len()
     }
 
     /// Ends an attempt and adds the object again, because further writes may be necessary.

@@ -89,16 +89,19 @@ pub(crate) fn port_name(port: PortKey) -> String {
     format!("{transport}-{}", port.port)
 }
 
+/// The number and the protocol of a port of a Service.
+pub(crate) fn port_key(port: &ServicePort) -> Option<PortKey> {
+    let number = u16::try_from(port.port).ok()?;
+    Some(match port.protocol.as_deref() {
+        Some("UDP") => PortKey::udp(number),
+        _ => PortKey::tcp(number),
+    })
+}
+
 fn current_ports(current: &ServiceSpec) -> Vec<ServicePort> {
     let ports = current.ports.iter().flatten();
-    let ports = ports.filter_map(|port| {
-        let number = u16::try_from(port.port).ok()?;
-        let key = match port.protocol.as_deref() {
-            Some("UDP") => PortKey::udp(number),
-            _ => PortKey::tcp(number),
-        };
-        Some(service_port(key, port.target_port.clone()?))
-    });
+    let ports =
+        ports.filter_map(|port| Some(service_port(port_key(port)?, port.target_port.clone()?)));
     ports.collect()
 }
 
@@ -220,6 +223,42 @@ pub(crate) fn keep_admitted_fields(current: &Service, desired: &mut Service) {
     if are_same_ips && desired.cluster_ips.is_some() {
         desired.cluster_ip.clone_from(&current.cluster_ip);
         desired.cluster_ips.clone_from(&current.cluster_ips);
+    }
+}
+
+/// Gives TCP and UDP on one port the same node port, as Kubernetes does only for a new Service.
+/// Some load balancers send both protocols to one node port.
+///
+/// Each write must repeat these numbers: Kubernetes does not keep an omitted node port that another
+/// entry names.
+pub(crate) fn share_node_ports(current: &Service, desired: &mut Service) {
+    let (Some(current), Some(desired)) = (&current.spec, &mut desired.spec) else {
+        return;
+    };
+    let has_type = |type_: ServiceType| desired.type_.as_deref() == Some(type_.as_str());
+    if has_type(ServiceType::ClusterIp) {
+        return;
+    }
+    // The controller of a load balancer follows a changed node port. With the type NodePort, a
+    // person has copied the number to somewhere else.
+    let keeps_own = has_type(ServiceType::NodePort);
+    let node_port = |key: PortKey| {
+        let mut ports = current.ports.iter().flatten();
+        ports.find(|port| port_key(port) == Some(key))?.node_port
+    };
+    let keys: Vec<PortKey> = desired
+        .ports
+        .iter()
+        .flatten()
+        .filter_map(port_key)
+        .collect();
+    for port in desired.ports.iter_mut().flatten() {
+        let Some(key) = port_key(port) else { continue };
+        let both = [PortKey::tcp(key.port), PortKey::udp(key.port)];
+        if both.iter().all(|key| keys.contains(key)) {
+            let own = node_port(key).filter(|_| keeps_own);
+            port.node_port = own.or_else(|| both.into_iter().find_map(node_port));
+        }
     }
 }
 

@@ -84,20 +84,41 @@ pub(crate) enum SliceMembership {
     Unneeded,
 }
 
-/// The pods of the shards. The membership is only known for a pod with a closed gate.
+/// What the EndpointSlices that cannot be written need from the pool.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PoolPods(pub(crate) BTreeMap<ShardId, (ShardPod, SliceMembership)>);
+pub(crate) struct StaleSlices {
+    /// One of their Gateways, and why its slices are stale.
+    pub(crate) message: String,
+    /// The shards whose present pods get connections through them. A new pod would get none.
+    pub(crate) reached: BTreeSet<ShardId>,
+    /// Those of `reached` that are the only such shard of a slice.
+    pub(crate) last: BTreeSet<ShardId>,
+    /// The shards of their Gateways that a slice does not reach.
+    pub(crate) lacking: BTreeSet<ShardId>,
+}
+
+/// The pods of the shards, and what the objects of the Gateways mean for the pool.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PoolPods {
+    /// The membership is only known for a pod with a closed gate.
+    pub(crate) pods: BTreeMap<ShardId, (ShardPod, SliceMembership)>,
+    pub(crate) stale: Option<StaleSlices>,
+    /// Whether `stale` covers all Gateways. A new leader must try their writes first.
+    pub(crate) is_compared: bool,
+    /// The messages of the failed writes that no Gateway reports.
+    pub(crate) failures: Vec<String>,
+}
 
 impl PoolPods {
     /// The zones of the shards' nodes.
     pub fn zones(&self) -> BTreeMap<ShardId, String> {
-        let pods = self.0.iter();
+        let pods = self.pods.iter();
         let zones = pods.filter_map(|(shard, (pod, _))| Some((*shard, pod.zone.clone()?)));
         zones.collect()
     }
 }
 
-fn shard_named(pool: &str, name: &str) -> Option<ShardId> {
+pub(crate) fn shard_named(pool: &str, name: &str) -> Option<ShardId> {
     let number = name.strip_prefix(&format!("{}-", api_pool::shards_name(pool)))?;
     let shard = number.parse().ok()?;
     // A StatefulSet does not write leading zeros, as in `01`.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use api::{PoolKey, ShardId};
 use api_pool::{Family, TrafficDistribution};
-use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::api::core::v1::{ObjectReference, ServicePort};
 use k8s_openapi::api::discovery::v1::{
     Endpoint, EndpointConditions, EndpointHints, EndpointPort, EndpointSlice, ForNode, ForZone,
 };
@@ -13,10 +13,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use crate::address::family;
 use crate::desired::DesiredService;
 use crate::difference::set_applied_hash;
-use crate::labels::{labels, owner};
+use crate::labels::{is_own_label, labels, owner};
 use crate::name::service_name;
-use crate::service::port_name;
-use crate::shards::ShardPod;
+use crate::service::{port_key, port_name};
+use crate::shards::{ShardPod, shard_named};
 
 /// Maximum number of endpoints in one slice. Kubernetes' own controller has the same default.
 const ENDPOINTS_MAX: usize = 100;
@@ -154,6 +154,76 @@ fn slice(
     };
     set_applied_hash(&mut slice);
     slice
+}
+
+/// Limits a slice to the labels and the ports that its Service really has; with `None`, to the labels.
+///
+/// A label that the API server refuses for the Service would otherwise freeze the slice too. A port
+/// gets the name that it has in the Service, because Kubernetes connects the two by that name.
+pub(crate) fn follow_service(
+    slice: &mut EndpointSlice,
+    labels: &BTreeMap<String, String>,
+    ports: Option<&[ServicePort]>,
+) {
+    let before = (slice.metadata.labels.clone(), slice.ports.clone());
+    let own = [api::SERVICE_NAME_LABEL, MANAGED_BY.0, NO_BACKUP];
+    slice
+        .metadata
+        .labels
+        .get_or_insert_default()
+        .retain(|name, value| {
+            is_own_label(name)
+                || own.contains(&name.as_str())
+                || labels
+                    .get(name)
+                    .map(|admitted| value.clone_from(admitted))
+                    .is_some()
+        });
+    if let Some(ports) = ports {
+        let wanted = slice.ports.take().into_iter().flatten();
+        let existing = wanted.filter_map(|wanted| {
+            let by_name = ports.iter().find(|port| port.name == wanted.name);
+            let by_number = || {
+                let mut ports = ports.iter();
+                ports.find(|port| port_key(port).map(port_name) == wanted.name)
+            };
+            let name = by_name.or_else(by_number)?.name.clone();
+            Some(EndpointPort { name, ..wanted })
+        });
+        slice.ports = Some(existing.collect::<Vec<_>>()).filter(|ports| !ports.is_empty());
+    }
+    if (&slice.metadata.labels, &slice.ports) != (&before.0, &before.1) {
+        slice.metadata.annotations = None;
+        set_applied_hash(slice);
+    }
+}
+
+/// Returns a pod that is ready in the `answer` of the API server, but not in the slice that was
+/// `sent`. Admission may change a slice, but one that keeps such a pod is stale.
+pub(crate) fn kept_pod<'a>(
+    pool: &PoolKey,
+    sent: &EndpointSlice,
+    answer: &'a EndpointSlice,
+) -> Option<&'a str> {
+    let was_sent = |endpoint: &Endpoint| {
+        let mut sent = sent.endpoints.iter();
+        sent.any(|sent| is_ready(sent) && pod_uid(sent) == pod_uid(endpoint))
+    };
+    let kept = answer.endpoints.iter();
+    kept.filter(|endpoint| is_ready(endpoint) && !was_sent(endpoint))
+        .filter_map(|endpoint| endpoint.target_ref.as_ref())
+        .filter(|pod| pod.namespace.as_deref() == Some(pool.namespace.as_str()))
+        .filter_map(|pod| pod.name.as_deref())
+        .find(|name| shard_named(&pool.name, name).is_some())
+}
+
+pub(crate) fn is_ready(endpoint: &Endpoint) -> bool {
+    let conditions = endpoint.conditions.as_ref();
+    conditions.is_some_and(|conditions| conditions.ready == Some(true))
+}
+
+pub(crate) fn pod_uid(endpoint: &Endpoint) -> Option<&String> {
+    endpoint.target_ref.as_ref()?.uid.as_ref()
 }
 
 pub(crate) fn slice_name(service: &str, family: Family, number: usize) -> String {

@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use kube::runtime::watcher::Event;
+use serde::Serialize;
+
+use crate::difference::{differs, fingerprint};
 
 /// Identifies an object of a known kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +42,8 @@ pub(crate) struct ObjectStore<K> {
     lists: BTreeMap<usize, Vec<K>>,
     /// Watches that have not completed a list yet.
     unsynced: BTreeSet<usize>,
+    /// The [`fingerprint`] of each object that admission has changed in our last write.
+    admitted: BTreeMap<ObjectRef, String>,
 }
 
 /// A change of one object.
@@ -59,6 +64,7 @@ impl<K: Resource + Clone> ObjectStore<K> {
             lists: BTreeMap::new(),
             unsynced: (0..watches.len()).collect(),
             watches,
+            admitted: BTreeMap::new(),
         }
     }
 
@@ -128,6 +134,8 @@ impl<K: Resource + Clone> ObjectStore<K> {
                 new: None,
             })
             .collect();
+        self.admitted
+            .retain(|object, _| self.objects.contains_key(object));
         changes.extend(list.into_iter().filter_map(|object| self.update(object)));
         changes
     }
@@ -158,11 +166,39 @@ impl<K: Resource + Clone> ObjectStore<K> {
         if stored.meta().uid.as_deref() != uid {
             return None;
         }
+        self.admitted.remove(object);
         Some(Change {
             object: object.clone(),
             old: self.objects.remove(object),
             new: None,
         })
+    }
+}
+
+impl<K: Resource + Clone + Serialize> ObjectStore<K> {
+    /// Stores the `answer` of the API server to a write of `sent`.
+    pub(crate) fn written(&mut self, sent: &K, answer: K) {
+        let object = ObjectRef::of(answer.meta());
+        // Also if the version is the stored one: admission can turn a write into no change.
+        if differs(&answer, sent) {
+            self.admitted.insert(object, fingerprint(&answer, sent));
+        } else {
+            self.admitted.remove(&object);
+        }
+        self.update(answer);
+    }
+
+    /// Whether the stored object is what admission has made of `desired`.
+    pub(crate) fn is_admitted(&self, desired: &K) -> bool {
+        let object = ObjectRef::of(desired.meta());
+        let known = self.admitted.get(&object).zip(self.get(&object));
+        known.is_some_and(|(admitted, current)| *admitted == fingerprint(current, desired))
+    }
+
+    /// Whether the object is missing, our input has changed, or another writer has changed it.
+    pub(crate) fn needs_write(&self, desired: &K) -> bool {
+        let current = self.get(&ObjectRef::of(desired.meta()));
+        current.is_none_or(|current| differs(current, desired) && !self.is_admitted(desired))
     }
 }
 

@@ -536,3 +536,44 @@ fn only_a_change_of_the_settings_replaces_a_service_whose_class_a_webhook_has_se
         assert_eq!(found, is_replaced, "{before:?} {after:?} {port}");
     }
 }
+
+#[test]
+fn both_protocols_of_a_port_get_one_node_port() {
+    use ServiceType::{ClusterIp, LoadBalancer, NodePort};
+    let mut desired = desired();
+    desired.ports.insert(PortKey::udp(443), 2003);
+    // The node ports of TCP and UDP on port 443.
+    for (type_, existing, expected) in [
+        (LoadBalancer, [Some(1), None], [Some(1), Some(1)]),
+        (LoadBalancer, [None, Some(2)], [Some(2), Some(2)]),
+        (LoadBalancer, [Some(1), Some(1)], [Some(1), Some(1)]),
+        (LoadBalancer, [Some(1), Some(2)], [Some(1), Some(1)]),
+        (LoadBalancer, [None, None], [None, None]),
+        (NodePort, [Some(1), None], [Some(1), Some(1)]),
+        (NodePort, [Some(1), Some(2)], [Some(1), Some(2)]),
+        (ClusterIp, [Some(1), Some(1)], [None, None]),
+    ] {
+        desired.settings.type_ = Some(type_);
+        let mut wanted = service(&pool(), &desired, None).unwrap();
+        let mut current = wanted.clone();
+        for port in current.spec.as_mut().unwrap().ports.as_mut().unwrap() {
+            port.node_port = match port.name.as_deref().unwrap() {
+                "tcp-443" => existing[0],
+                "udp-443" => existing[1],
+                _ => Some(9),
+            };
+        }
+        crate::service::share_node_ports(&current, &mut wanted);
+        let ports = wanted.spec.unwrap().ports.unwrap();
+        let node_port = |name: &str| {
+            let port = ports.iter().find(|port| port.name.as_deref() == Some(name));
+            port.unwrap().node_port
+        };
+        assert_eq!(
+            ["tcp-443", "udp-443"].map(node_port),
+            expected,
+            "{type_:?} {existing:?}"
+        );
+        assert_eq!(node_port("tcp-80"), None);
+    }
+}

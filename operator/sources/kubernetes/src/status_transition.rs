@@ -116,6 +116,10 @@ fn of_conditions(before: &Value, after: &Value, prefix: &str) -> Vec<StatusTrans
                 && reason.is_some_and(|reason| is_waiting_for_address(reason, text("message")));
         let (is_transition, is_warning) = match text("type") {
             _ if reason == Some(Reason::Partial) => (has_changed, true),
+            // One reason covers many failed writes, and each needs an Event with its message.
+            types::PROGRAMMED if prefix.is_empty() && !is_true && !is_same("message") => {
+                (!is_pending, true)
+            }
             types::ACCEPTED | types::PROGRAMMED => (has_changed && !is_pending, !is_true),
             // Once for each generation.
             types::PROPAGATED => (
@@ -260,6 +264,18 @@ mod tests {
                 "!InvalidCertificateRef: listener http: of ResolvedRefs"
             ]
         );
+    }
+
+    #[test]
+    fn another_failed_write_with_the_same_reason_is_reported() {
+        let before = json!({"conditions": [condition("Programmed", "False", "NoResources", 1)]});
+        let mut after = before.clone();
+        after["conditions"][0]["message"] = json!("exceeded quota");
+        assert_eq!(
+            texts(Kind::Gateway, &before, &after),
+            ["!NoResources: exceeded quota"]
+        );
+        assert!(texts(Kind::Gateway, &after, &after).is_empty());
     }
 
     #[test]

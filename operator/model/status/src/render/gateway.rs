@@ -57,6 +57,21 @@ pub fn gateway_status(status: &GatewayStatus, facts: &GatewayFacts, generation: 
     })
 }
 
+/// Reads [`GatewayFacts::not_placed`] from the written status of a Gateway. A new leader keeps it
+/// until it has tried to write the Service and the EndpointSlices itself.
+pub fn written_problem(status: &Value) -> Option<(Reason, String)> {
+    let failed = |type_: &str| {
+        let mut conditions = status["conditions"].as_array()?.iter();
+        conditions.find(|condition| condition["type"] == type_ && condition["status"] == "False")
+    };
+    let programmed = failed(types::PROGRAMMED)?;
+    let (reason, message) = (Reason::of(programmed)?, programmed["message"].as_str()?);
+    // `Invalid` and `NoResources` also have other causes, which this condition does not repeat.
+    let is_repeated =
+        failed(types::ADDRESSES_ASSIGNED).is_some_and(|other| other["message"] == message);
+    (reason == Reason::EndpointsStale || is_repeated).then(|| (reason, message.to_owned()))
+}
+
 struct Gateway<'a> {
     status: &'a GatewayStatus,
     listeners: Listeners<'a>,
@@ -113,8 +128,9 @@ impl Gateway<'_> {
             ));
         }
         let not_assigned = match &facts.not_placed {
-            Some((_, message)) => Some(message.clone()),
-            None => (facts.has_service && facts.addresses.is_empty()).then(no_address_yet),
+            // Stale endpoints do not take the addresses away.
+            Some((reason, message)) if *reason != Reason::EndpointsStale => Some(message.clone()),
+            _ => (facts.has_service && facts.addresses.is_empty()).then(no_address_yet),
         };
         if let Some(message) = not_assigned {
             let (type_, reason) = (types::ADDRESSES_ASSIGNED, Reason::NotAssigned);

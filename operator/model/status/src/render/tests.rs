@@ -104,6 +104,62 @@ fn the_message_of_propagated_survives_a_restart_until_the_generation_changes() {
 }
 
 #[test]
+fn stale_endpoints_keep_the_address_and_a_new_leader_reads_failed_writes() {
+    let status = GatewayStatus {
+        conditions: vec![Condition::yes(types::ACCEPTED, Reason::Accepted, "", 1)],
+        ..GatewayStatus::default()
+    };
+    let mut facts = GatewayFacts {
+        addresses: vec![StatusAddress::hostname("web.example.com")],
+        ..GatewayFacts::default()
+    };
+    // Without listeners, the reason is `Invalid` too.
+    assert_eq!(written_problem(&gateway_status(&status, &facts, 1)), None);
+    for (reason, assigned) in [(Reason::Invalid, "False"), (Reason::EndpointsStale, "True")] {
+        facts.not_placed = Some((reason, "refused".into()));
+        let written = gateway_status(&status, &facts, 1);
+        let conditions = &written["conditions"];
+        assert_eq!(found(conditions, types::PROGRAMMED), pair("False", reason));
+        assert_eq!(
+            found(conditions, types::ADDRESSES_ASSIGNED).unwrap().0,
+            assigned
+        );
+        assert_eq!(written_problem(&written), facts.not_placed);
+    }
+}
+
+#[test]
+fn an_ingress_reports_a_failed_write_of_the_shared_address_but_not_the_wait_for_it() {
+    let waiting = api::condition::messages::waiting_for_address("none yet", None);
+    for (reason, message, expected) in [
+        (
+            Reason::EndpointsStale,
+            "refused",
+            Some(Reason::EndpointsStale),
+        ),
+        (
+            Reason::NoResources,
+            "refused",
+            Some(Reason::ParentNotProgrammed),
+        ),
+        (Reason::AddressNotAssigned, &waiting, None),
+    ] {
+        let front = GatewayFacts {
+            has_service: true,
+            not_placed: Some((reason, message.into())),
+            ..GatewayFacts::default()
+        };
+        let defect = crate::shared_address_defect(&front);
+        assert!(
+            defect
+                .iter()
+                .all(|defect| defect.message.ends_with(message))
+        );
+        assert_eq!(defect.map(|defect| defect.reason), expected.map(Into::into));
+    }
+}
+
+#[test]
 fn the_reason_of_programmed_is_that_of_the_missing_address() {
     let status = GatewayStatus {
         conditions: vec![Condition::yes(types::ACCEPTED, Reason::Accepted, "", 1)],

@@ -1,34 +1,48 @@
-//! Whether the EndpointSlices contain a new pod of a shard.
+//! What the EndpointSlices mean for the pods of the shards: whether they contain a new pod, and
+//! which pods they must not lose.
+
+use std::collections::BTreeSet;
+
+use api::ShardId;
+use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 
 use super::ClusterState;
 use crate::desired::Desired;
-use crate::shards::{Gate, PoolPods, ShardPod, SliceMembership};
+use crate::shards::{Gate, PoolPods, ShardPod, SliceMembership, StaleSlices};
+use crate::slices::{is_ready, pod_uid};
 use crate::store::ObjectRef;
 
 impl ClusterState {
-    /// `None` until the pods are listed. Cost: O(pods, and the Gateways of gated pods).
-    pub(crate) fn pool_pods(&self) -> Option<PoolPods> {
+    /// `None` until the pods are listed. Cost: O(pods, the Gateways of gated pods, and Gateways
+    /// with failed writes).
+    pub(crate) fn pool_pods(&mut self) -> Option<PoolPods> {
+        let is_known = self.check_compared();
         let pods = self.shards.by_id().iter();
-        let pods = pods.map(|(shard, pod)| (*shard, (pod.clone(), self.membership(pod))));
-        self.shards.is_synced().then(|| PoolPods(pods.collect()))
+        let pods = pods.map(|(shard, pod)| (*shard, (pod.clone(), self.membership(pod, is_known))));
+        self.shards.is_synced().then(|| PoolPods {
+            pods: pods.collect(),
+            stale: self.stale_slices(),
+            is_compared: self.attempts.is_compared(),
+            failures: self.orphaned_failures(),
+        })
     }
 
-    fn membership(&self, pod: &ShardPod) -> SliceMembership {
-        if pod.marks.gate != Gate::Closed || !self.is_complete {
+    fn membership(&self, pod: &ShardPod, is_known: bool) -> SliceMembership {
+        if pod.marks.gate != Gate::Closed || !is_known {
             return SliceMembership::Incomplete;
         }
+        let mut membership = SliceMembership::Unneeded;
         let services = self.services_by_shard.get(&pod.shard);
-        let mut needing = services.filter(|of| self.needs(of, pod)).peekable();
-        if needing.peek().is_none() {
-            SliceMembership::Unneeded
-        } else if needing.all(|service| self.lists_as_ready(service, pod)) {
-            SliceMembership::Complete
-        } else {
-            SliceMembership::Incomplete
+        for service in services.filter(|service| self.needs(service, pod)) {
+            if self.lists_as_ready(service, pod) {
+                membership = SliceMembership::Complete;
+            } else if !self.has_nothing_to_lose(service) {
+                return SliceMembership::Incomplete;
+            }
         }
+        membership
     }
 
-    /// Not if the API server refuses the objects: one tenant must not block the updates of the pool.
     fn needs(&self, service: &ObjectRef, pod: &ShardPod) -> bool {
         let Some(Desired::Service(desired)) = self.desired.get(service) else {
             return false;
@@ -36,15 +50,78 @@ impl ClusterState {
         desired.shards.contains(&pod.shard)
             && !desired.ports.is_empty()
             && self.services.get(service).is_some()
-            && !self.rejections.contains_key(service)
     }
 
     fn lists_as_ready(&self, service: &ObjectRef, pod: &ShardPod) -> bool {
         let mut endpoints = self.slices_of(service).flat_map(|slice| &slice.endpoints);
-        endpoints.any(|endpoint| {
-            let uid = endpoint.target_ref.as_ref().and_then(|of| of.uid.as_ref());
-            let is_ready = endpoint.conditions.as_ref().and_then(|of| of.ready);
-            uid == Some(&pod.uid) && is_ready == Some(true)
-        })
+        endpoints.any(|endpoint| pod_uid(endpoint) == Some(&pod.uid) && is_ready(endpoint))
+    }
+
+    /// Whether the slices are stale and reach no shard anyway. To wait for them would let one
+    /// tenant block the updates of the pool, for example with a quota for EndpointSlices.
+    fn has_nothing_to_lose(&self, service: &ObjectRef) -> bool {
+        let mut slices = self.slices_of(service);
+        self.attempts.slices_problem(service).is_some()
+            && slices.all(|slice| self.reached_by(slice).is_empty())
+    }
+
+    /// `None` unless a slice that cannot be written still sends connections to a shard.
+    fn stale_slices(&self) -> Option<StaleSlices> {
+        let mut stale: Option<StaleSlices> = None;
+        for service in self.attempts.stale() {
+            let (Some(Desired::Service(desired)), Some(_)) =
+                (self.desired.get(service), self.services.get(service))
+            else {
+                continue;
+            };
+            for slice in self.slices_of(service) {
+                let reached = self.reached_by(slice);
+                let slice = ObjectRef::of(&slice.metadata);
+                if reached.is_empty() || !self.attempts.is_frozen(service, &slice) {
+                    continue;
+                }
+                let stale = stale.get_or_insert_with(|| {
+                    let problem = self.attempts.slices_problem(service);
+                    let message = problem.map(|problem| problem.message).unwrap_or_default();
+                    StaleSlices {
+                        message: format!("Gateway {}: {message}", desired.gateway),
+                        ..StaleSlices::default()
+                    }
+                });
+                let shards = desired.shards.iter().chain(&desired.leaving);
+                stale
+                    .lacking
+                    .extend(shards.filter(|shard| !reached.contains(shard)));
+                if reached.len() == 1 {
+                    stale.last.extend(&reached);
+                }
+                stale.reached.extend(reached);
+            }
+        }
+        stale
+    }
+
+    /// The shards whose present pods get connections through a slice. As in kube-proxy, endpoints
+    /// that only serve count if none is ready.
+    fn reached_by(&self, slice: &EndpointSlice) -> BTreeSet<ShardId> {
+        if slice.ports.as_ref().is_none_or(Vec::is_empty) {
+            return BTreeSet::new();
+        }
+        let has_ready = slice.endpoints.iter().any(is_ready);
+        let is_used = |endpoint: &&Endpoint| {
+            let conditions = endpoint.conditions.as_ref();
+            let is_serving = conditions.is_some_and(|conditions| conditions.serving == Some(true));
+            is_ready(endpoint) || !has_ready && is_serving
+        };
+        let shards = slice
+            .endpoints
+            .iter()
+            .filter(is_used)
+            .filter_map(|endpoint| {
+                let name = endpoint.target_ref.as_ref()?.name.as_ref()?;
+                let pod = self.shards.by_id().get(&self.shards.named(name)?)?;
+                (pod_uid(endpoint) == Some(&pod.uid) && !pod.terminating).then_some(pod.shard)
+            });
+        shards.collect()
     }
 }

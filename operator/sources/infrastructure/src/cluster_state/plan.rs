@@ -2,46 +2,51 @@
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::api::core::v1::Service;
+use api_pool::Family;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::Resource;
+use kube::{Resource, ResourceExt};
 
-use super::{ClusterState, Write};
+use super::{ClusterState, Lane, Write};
 use crate::desired::{Desired, DesiredService};
-use crate::difference::differs;
-use crate::service::{families, immutable_difference, keep_admitted_fields, service};
-use crate::slices::{endpoint_slices, resolve_unconfirmed};
+use crate::service::{
+    families, immutable_difference, keep_admitted_fields, service, share_node_ports,
+};
+use crate::slices::{endpoint_slices, follow_service, resolve_unconfirmed};
 use crate::store::ObjectRef;
 
 impl ClusterState {
-    /// Returns the writes that are possible now. Writes that depend on their results are in the next plan.
-    pub(crate) fn plan(&self, service: &ObjectRef) -> Vec<Write> {
-        match self.desired.get(service) {
-            Some(Desired::Service(desired)) => self.update(service, desired),
-            Some(Desired::AddressOnly(_)) => self.delete_slices(service),
-            Some(Desired::Deleted(_)) => self.delete_all(service),
-            // Without the name of its Gateway, the API server cannot confirm a deletion.
-            None if self.services.get(service).is_some() && self.departure(service).is_none() => {
-                Vec::new()
+    /// Returns the writes of a lane that are possible now. They do not depend on each other, nor on
+    /// those of the other lane. Writes that depend on their results are in the next plan.
+    pub(crate) fn plan(&self, lane: Lane, service: &ObjectRef) -> Vec<Write> {
+        let must_delete = match (self.desired.get(service), lane) {
+            (Some(Desired::Service(desired)), Lane::Service) => {
+                return self.service_write(service, desired).into_iter().collect();
             }
-            None if self.is_complete => self.delete_all(service),
-            None => Vec::new(),
+            (Some(Desired::Service(desired)), Lane::Slices) => {
+                return self.slice_writes(service, desired);
+            }
+            (Some(Desired::AddressOnly(_)), _) => lane == Lane::Slices,
+            (Some(Desired::Deleted(_)), _) => true,
+            // Without the name of its Gateway, the API server cannot confirm a deletion.
+            (None, _) => {
+                self.is_complete
+                    && (self.services.get(service).is_none() || self.departure(service).is_some())
+            }
+        };
+        match lane {
+            _ if !must_delete => Vec::new(),
+            Lane::Service => self.delete_service(service).into_iter().collect(),
+            Lane::Slices => {
+                let slices = self.slices_by_service.get(service);
+                slices
+                    .filter_map(|slice| self.delete_slice(slice))
+                    .collect()
+            }
         }
     }
 
-    fn update(&self, service: &ObjectRef, desired: &DesiredService) -> Vec<Write> {
-        let current = self.services.get(service);
-        let write = self.service_write(desired, current);
-        let is_deletion = matches!(write, Some(Write::DeleteService(..)));
-        let mut writes: Vec<Write> = write.into_iter().collect();
-        // The slices need the IP families that the API server assigns to the Service.
-        if let Some(current) = current.filter(|_| !is_deletion) {
-            writes.extend(self.slice_writes(service, desired, current));
-        }
-        writes
-    }
-
-    fn service_write(&self, desired: &DesiredService, current: Option<&Service>) -> Option<Write> {
+    fn service_write(&self, object: &ObjectRef, desired: &DesiredService) -> Option<Write> {
+        let current = self.services.get(object);
         let mut desired = service(&self.pool, desired, current)?;
         let Some(current) = current else {
             return Some(Write::ApplyService(Box::new(desired), None));
@@ -51,26 +56,38 @@ impl ClusterState {
             return None;
         }
         keep_admitted_fields(current, &mut desired);
-        if immutable_difference(current, &desired).is_some() {
-            let service = ObjectRef::of(&current.metadata);
-            return Some(Write::DeleteService(service, uid(current)));
+        share_node_ports(current, &mut desired);
+        if immutable_difference(current, &desired).is_some() && !self.services.is_admitted(&desired)
+        {
+            return Some(Write::DeleteService(object.clone(), uid(current)));
         }
-        differs(current, &desired)
+        self.services
+            .needs_write(&desired)
             .then(|| Write::ApplyService(Box::new(desired), Some(uid(current))))
     }
 
-    fn slice_writes(
-        &self,
-        service: &ObjectRef,
-        desired: &DesiredService,
-        current: &Service,
-    ) -> Vec<Write> {
-        let families = families(current);
+    fn slice_writes(&self, service: &ObjectRef, desired: &DesiredService) -> Vec<Write> {
+        let (families, labels, ports) = if let Some(current) = self.services.get(service) {
+            let ports = current.spec.as_ref().and_then(|spec| spec.ports.as_deref());
+            (families(current), current.labels(), ports)
+        } else if let Some(slice) = self.slices_of(service).next() {
+            // The next Service uses these slices as soon as it is created.
+            let has_slice = |family: &Family| {
+                let mut slices = self.slices_of(service);
+                slices.any(|slice| slice.address_type == family.as_str())
+            };
+            let families = [Family::V4, Family::V6].into_iter().filter(has_slice);
+            (families.collect(), slice.labels(), None)
+        } else {
+            // The slices need the IP families that the API server assigns to the Service.
+            return Vec::new();
+        };
         let desired = resolve_unconfirmed(desired, self.slices_of(service), self.shards.by_id());
         let desired = endpoint_slices(&self.pool, &desired, &families, self.shards.by_id());
         let mut obsolete: BTreeSet<&ObjectRef> = self.slices_by_service.get(service).collect();
         let mut writes = Vec::new();
-        for slice in desired {
+        for mut slice in desired {
+            follow_service(&mut slice, labels, ports);
             obsolete.remove(&ObjectRef::of(&slice.metadata));
             writes.extend(self.slice_write(slice));
         }
@@ -82,29 +99,26 @@ impl ClusterState {
     fn slice_write(&self, desired: EndpointSlice) -> Option<Write> {
         let current = self.slices.get(&ObjectRef::of(&desired.metadata));
         // `addressType` is immutable, but it is part of the name.
-        current
-            .is_none_or(|current| differs(current, &desired))
+        self.slices
+            .needs_write(&desired)
             .then(|| Write::ApplySlice(Box::new(desired), current.map(uid)))
     }
 
-    fn delete_all(&self, service: &ObjectRef) -> Vec<Write> {
-        let current = self.services.get(service);
-        let current = current.filter(|current| current.metadata.deletion_timestamp.is_none());
-        let deletion = current.map(|current| Write::DeleteService(service.clone(), uid(current)));
-        let slices = self.delete_slices(service);
-        deletion.into_iter().chain(slices).collect()
-    }
-
-    fn delete_slices(&self, service: &ObjectRef) -> Vec<Write> {
-        let slices = self.slices_by_service.get(service);
-        slices
-            .filter_map(|slice| self.delete_slice(slice))
-            .collect()
+    fn delete_service(&self, service: &ObjectRef) -> Option<Write> {
+        let current = self.services.get(service)?;
+        let is_deleted = current.metadata.deletion_timestamp.is_some();
+        (!is_deleted).then(|| Write::DeleteService(service.clone(), uid(current)))
     }
 
     fn delete_slice(&self, slice: &ObjectRef) -> Option<Write> {
         let current = self.slices.get(slice)?;
-        Some(Write::DeleteSlice(slice.clone(), uid(current)))
+        let has_endpoints = !current.endpoints.is_empty();
+        let is_deleted = current.metadata.deletion_timestamp.is_some();
+        (has_endpoints || !is_deleted).then(|| Write::DeleteSlice {
+            slice: slice.clone(),
+            uid: uid(current),
+            has_endpoints,
+        })
     }
 }
 

@@ -1,11 +1,12 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
-use api::condition::Reason;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::*;
 use crate::desired::DesiredService;
+use crate::requests::Failure;
 use crate::tests::{desired, pool};
 
 /// A cluster state, and an API server that accepts every write.
@@ -47,7 +48,8 @@ impl Run {
     fn settle(&mut self, object: &ObjectRef) -> Vec<String> {
         let mut log = Vec::new();
         for _ in 0..5 {
-            let writes = self.state.plan(object);
+            let mut plans = Lane::ALL.iter().map(|lane| self.state.plan(*lane, object));
+            let writes = plans.find(|plan| !plan.is_empty()).unwrap_or_default();
             if writes.is_empty() {
                 self.state.finish_deletion(object);
                 return log;
@@ -72,7 +74,7 @@ impl Run {
                 spec.ip_families.get_or_insert(vec!["IPv4".into()]);
                 spec.cluster_ip = Some("10.96.0.1".into());
                 let line = format!("{line}{}", service.metadata.name.as_ref().unwrap());
-                self.state.apply_written(Written::Service(service));
+                self.state.apply_written(Written::Service(service, None));
                 line
             }
             Write::ApplySlice(mut slice, uid) => {
@@ -80,7 +82,7 @@ impl Run {
                 slice.metadata.uid = uid.or(Some(new));
                 slice.metadata.resource_version = version;
                 let line = format!("{line}{}", slice.metadata.name.as_ref().unwrap());
-                self.state.apply_written(Written::Slice(slice));
+                self.state.apply_written(Written::Slice(slice, None));
                 line
             }
             Write::DeleteService(object, uid) => {
@@ -89,7 +91,9 @@ impl Run {
                     .apply_written(Written::DeletedService(object, uid));
                 line
             }
-            Write::DeleteSlice(object, uid) => {
+            Write::DeleteSlice {
+                slice: object, uid, ..
+            } => {
                 let line = format!("-{}", object.name);
                 self.state.apply_written(Written::DeletedSlice(object, uid));
                 line
@@ -260,16 +264,21 @@ fn a_rejection_is_observed_until_a_write_succeeds() {
     let web = run.set("web", &[0]);
     let reason = |run: &Run| run.state.observed(&web).unwrap().problem.unwrap().reason;
     assert_eq!(reason(&run), Reason::AddressNotAssigned);
-    let problem = Problem {
-        reason: Reason::NoResources,
-        message: "quota".into(),
+    let refuse = |run: &mut Run| {
+        let failure = Failure {
+            refusal: Some(Reason::NoResources),
+            ..Failure::temporary("quota".into())
+        };
+        let times = (Instant::now(), Instant::now());
+        run.state
+            .set_failed(Lane::Service, &web, &failure, Vec::new(), times);
     };
-    run.state.set_rejection(&web, Some(problem.clone()));
+    refuse(&mut run);
     assert_eq!(reason(&run), Reason::NoResources);
-    run.state.set_rejection(&web, None);
+    run.state.set_succeeded(Lane::Service, &web);
     assert_eq!(reason(&run), Reason::AddressNotAssigned);
     run.delete();
-    run.state.set_rejection(&web, Some(problem));
+    refuse(&mut run);
     assert_eq!(run.state.observed(&web), None);
 }
 

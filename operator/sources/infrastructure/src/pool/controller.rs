@@ -7,6 +7,8 @@ use kube::api::ListParams;
 use operator_kubernetes::ApiServer;
 use tokio::sync::{mpsc, watch};
 
+use crate::failures::FailedWrite;
+use crate::pool::events::Events;
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
@@ -39,7 +41,8 @@ impl PoolController {
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
         let events = start_watches(api_server, &pool, &mut tasks);
-        let reconciler = Reconciler::new(pool, settings, replica, spec, pods);
+        let recorder = Events::start(replica, &mut tasks);
+        let reconciler = Reconciler::new(pool, settings, recorder, spec, pods);
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
             inputs,
@@ -77,6 +80,13 @@ impl PoolController {
         });
         self.inputs
             .send_if_modified(|inputs| std::mem::replace(&mut inputs.size, size) != inputs.size);
+    }
+
+    /// Sets the failed writes of other controllers, for the status and for Events.
+    pub fn set_failures(&self, failures: Vec<FailedWrite>) {
+        self.inputs.send_if_modified(|inputs| {
+            std::mem::replace(&mut inputs.failures, failures) != inputs.failures
+        });
     }
 
     /// Sets the number of Gateways, for the status.

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use api::ShardId;
+
 use super::timers::Timers;
 use crate::shards::{Gate, PoolPods, ShardPod, SliceMembership};
 
-/// Longest wait for the EndpointSlices. A write that keeps failing must not block each update and each drain of a node.
+/// Longest wait for EndpointSlices that are not stale. A Gateway that one shard never acknowledges
+/// must not block each update and each drain of a node.
 const SLICES_TIME_MAX: Duration = Duration::from_secs(120);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,7 +16,8 @@ pub(super) enum GateChange {
     Open,
     /// Open, although some EndpointSlices lack the pod.
     OpenOverdue,
-    /// The load balancers drop a pod that is not ready, and must find it again.
+    /// The load balancers drop a pod that is not ready, and must find it again. Or the pod is the
+    /// [`brake`].
     Close,
 }
 
@@ -32,10 +36,19 @@ impl Gates {
         delay: Duration,
         now: Duration,
     ) -> Vec<(&'p ShardPod, GateChange)> {
-        let all = pods.0.values().filter(|(pod, _)| !pod.terminating);
+        let all = pods.pods.values().filter(|(pod, _)| !pod.terminating);
+        let brake = brake(pods);
+        // The last endpoint of a slice must become available, because that protects it from evictions.
+        let is_held = |shard: ShardId| {
+            let mut stale = pods.stale.iter();
+            brake == Some(shard)
+                || stale.any(|stale| stale.lacking.contains(&shard) && !stale.last.contains(&shard))
+        };
+        let is_up = |(pod, _): &(ShardPod, _)| pod.marks.is_available && !pod.terminating;
+        let are_all_up = pods.pods.values().all(is_up);
         let waiting = all
             .clone()
-            .filter(|(pod, _)| pod.marks.gate == Gate::Closed && pod.ready);
+            .filter(|(pod, _)| pod.marks.gate == Gate::Closed && pod.ready && !is_held(pod.shard));
         self.ready
             .run(waiting.clone().map(|(pod, _)| pod.uid.clone()), now);
         let in_slices = waiting.filter(|(_, of)| *of == SliceMembership::Complete);
@@ -49,6 +62,10 @@ impl Gates {
                 .has_reached(&pod.uid, SLICES_TIME_MAX + delay, now);
             match (pod.marks.gate, pod.ready) {
                 (Gate::Open, false) => Some((pod, GateChange::Close)),
+                (Gate::Open, true) if brake == Some(pod.shard) && are_all_up => {
+                    Some((pod, GateChange::Close))
+                }
+                (Gate::Closed, true) if is_held(pod.shard) => None,
                 (Gate::Closed, true) if is_found => Some((pod, GateChange::Open)),
                 (Gate::Closed, true) if is_overdue => Some((pod, GateChange::OpenOverdue)),
                 _ => None,
@@ -63,6 +80,23 @@ impl Gates {
     }
 }
 
+/// The pod whose gate must be closed while a stale slice reaches only one shard.
+///
+/// One unavailable pod uses up the PodDisruptionBudget, so that shard cannot be evicted. Kubernetes
+/// evicts the unavailable pod itself at any time, so it is the one that stale slices need least.
+fn brake(pods: &PoolPods) -> Option<ShardId> {
+    let stale = pods.stale.as_ref().filter(|stale| !stale.last.is_empty())?;
+    let candidates = pods.pods.values().map(|(pod, _)| pod).filter(|pod| {
+        pod.marks.gate != Gate::Absent && !pod.terminating && !stale.last.contains(&pod.shard)
+    });
+    let best = candidates.max_by_key(|pod| {
+        let is_unused = !stale.reached.contains(&pod.shard);
+        let is_lacking = stale.lacking.contains(&pod.shard);
+        (pod.marks.gate == Gate::Closed, is_unused, is_lacking)
+    });
+    best.map(|pod| pod.shard)
+}
+
 #[cfg(test)]
 mod tests {
     use super::GateChange::{Close, Open, OpenOverdue};
@@ -75,7 +109,10 @@ mod tests {
         membership: SliceMembership,
         seconds: u64,
     ) -> Option<GateChange> {
-        let pods = PoolPods([(pod.shard, (pod.clone(), membership))].into());
+        let pods = PoolPods {
+            pods: [(pod.shard, (pod.clone(), membership))].into(),
+            ..PoolPods::default()
+        };
         let [delay, now] = [30, seconds].map(Duration::from_secs);
         gates.due(&pods, delay, now).pop().map(|(_, change)| change)
     }

@@ -23,6 +23,7 @@ pub(super) async fn write_zone(client: &Client, pod: &ShardPod) -> Result<(), Fa
     with_timeout(api.patch_metadata(&pod.name, &params, &patch))
         .await
         .map(drop)
+        .map_err(|failure| failure.during(format_args!("write the zone of pod {}", pod.name)))
 }
 
 pub(super) async fn change_gate(
@@ -48,6 +49,9 @@ pub(super) async fn change_gate(
     with_timeout(api.patch_status(&pod.name, &params, &patch))
         .await
         .map(drop)
+        .map_err(|failure| {
+            failure.during(format_args!("write the readiness gate of pod {}", pod.name))
+        })
 }
 
 pub(super) async fn replace(client: &Client, pod: &ShardPod) -> Result<(), Failure> {

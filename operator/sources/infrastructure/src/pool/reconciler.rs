@@ -3,10 +3,9 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use api::PoolKey;
 use api::condition::Reason;
-use api::{Backoff, PoolKey};
 use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
-use api_telemetry::Chain;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
@@ -14,7 +13,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use k8s_openapi::jiff::Timestamp;
 use k8s_openapi::serde::de::DeserializeOwned;
 use kube::api::{Patch, PatchParams};
-use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource};
 use serde::Serialize;
@@ -22,24 +20,26 @@ use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use crate::difference::differs;
+use crate::difference::applied_hash;
+use crate::failures::FailedWrite;
 use crate::labels::POOL;
+use crate::pool::events::Events;
 use crate::pool::gates::Gates;
 use crate::pool::pods;
+use crate::pool::retries::{Retries, Target};
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
-use crate::pool::status::{Facts, PoolSpec, replicas, status, target};
+use crate::pool::status::{Facts, PoolSpec, WriteFacts, replicas, status, target};
 use crate::pool::update_order::{Newest, Update, UpdateOrder};
-use crate::requests::{FIELD_MANAGER, Failure, apply, with_timeout};
+use crate::requests::{FIELD_MANAGER, apply, with_timeout};
 use crate::shards::PoolPods;
 use crate::store::{ObjectRef, ObjectStore};
 use crate::tasks::sleep_until;
 
 /// Minimum interval between two writes of the status, because the number of Gateways can change all the time.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
-/// Delay after a failed write to a pod. Changes end it, because the StatefulSet must follow them.
-const POD_RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Delays after failures.
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+/// Longest time for which a new leader keeps the partition of the previous one. It never compares
+/// all EndpointSlices while some Gateways cannot be read.
+const TAKEOVER_TIME_MAX: Duration = Duration::from_secs(120);
 
 /// The newest inputs.
 #[derive(Default, Clone)]
@@ -50,6 +50,8 @@ pub(super) struct Inputs {
     pub(super) shards_in_use: Option<u32>,
     pub(super) gateways: Option<u32>,
     pub(super) size: Option<PoolSize>,
+    /// The failed writes of other controllers.
+    pub(super) failures: Vec<FailedWrite>,
 }
 
 /// An event of a watch.
@@ -61,7 +63,7 @@ pub(super) enum WatchEvent {
 }
 
 pub(super) struct Reconciler {
-    reporter: Reporter,
+    events: Events,
     pool: PoolKey,
     settings: PodSettings,
     pools: ObjectStore<ShardPool>,
@@ -75,22 +77,21 @@ pub(super) struct Reconciler {
     gates: Gates,
     /// The origin of their times.
     started: Instant,
+    retries: Retries,
+    /// When this term has first compared the objects.
+    leads_since: Option<Instant>,
 }
 
 impl Reconciler {
     pub(super) fn new(
         pool: PoolKey,
         settings: PodSettings,
-        replica: &str,
+        events: Events,
         spec: watch::Sender<Option<PoolSpec>>,
         pods: watch::Receiver<Option<PoolPods>>,
     ) -> Self {
-        let reporter = Reporter {
-            controller: api::CONTROLLER_NAME.into(),
-            instance: Some(replica.to_owned()),
-        };
         Self {
-            reporter,
+            events,
             pool,
             settings,
             pools: ObjectStore::new(vec![None]),
@@ -102,6 +103,8 @@ impl Reconciler {
             order: UpdateOrder::default(),
             gates: Gates::default(),
             started: Instant::now(),
+            retries: Retries::default(),
+            leads_since: None,
         }
     }
 
@@ -110,7 +113,6 @@ impl Reconciler {
         mut inputs: watch::Receiver<Inputs>,
         mut events: mpsc::Receiver<WatchEvent>,
     ) {
-        let mut failures = 0;
         let mut wake_at: Option<Instant> = None;
         loop {
             tokio::select! {
@@ -127,23 +129,19 @@ impl Reconciler {
             }
             self.publish_spec();
             let inputs = inputs.borrow_and_update().clone();
-            // Changes do not end the delay after a failure, so that they cause no additional load on a failing API server.
-            let is_delayed = failures > 0 && wake_at.is_some();
             let Some(client) = &inputs.client else {
-                (failures, wake_at, self.order, self.gates) = Default::default();
+                (
+                    wake_at,
+                    self.order,
+                    self.gates,
+                    self.retries,
+                    self.leads_since,
+                ) = Default::default();
+                self.events.forget_failures();
                 continue;
             };
-            if is_delayed || !self.is_synced() {
-                continue;
-            }
-            match Box::pin(self.reconcile(client, &inputs)).await {
-                Ok(next) => (failures, wake_at) = (0, next),
-                Err(failure) => {
-                    let delay = BACKOFF.delay(failures).max(failure.retry_after);
-                    wake_at = Some(Instant::now() + delay);
-                    failures += 1;
-                    tracing::warn!(pool = %self.pool, error = failure.error, "cannot update the shards or the status of a ShardPool; retrying");
-                }
+            if self.is_synced() {
+                wake_at = Box::pin(self.reconcile(client, &inputs)).await;
             }
         }
     }
@@ -186,78 +184,111 @@ impl Reconciler {
         ObjectRef::new(&self.pool.namespace, &shards_name(&self.pool.name))
     }
 
-    /// Writes the objects that differ. Returns the time of the next call, if one is necessary without a change.
-    async fn reconcile(
-        &mut self,
-        client: &Client,
-        inputs: &Inputs,
-    ) -> Result<Option<Instant>, Failure> {
-        let Some(pool) = self.pools.get(&self.pool_ref()).cloned() else {
-            return Ok(None);
-        };
-        if pool.metadata.deletion_timestamp.is_some() {
-            return Ok(None);
-        }
-        let Some(pods) = self.pods.borrow_and_update().clone() else {
-            return Ok(None);
-        };
+    /// Writes the objects that differ; a write that fails stops no other one. Returns the time of
+    /// the next call, if one is necessary without a change.
+    async fn reconcile(&mut self, client: &Client, inputs: &Inputs) -> Option<Instant> {
+        let pool = self.pools.get(&self.pool_ref()).cloned();
+        let pool = pool.filter(|pool| pool.metadata.deletion_timestamp.is_none())?;
+        let pods = self.pods.borrow_and_update().clone()?;
+        self.leads_since.get_or_insert_with(Instant::now);
         let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs)).await;
-        let update = match &applied {
-            Ok(Ok(update)) => *update,
-            _ => Update::Proceed,
-        };
+        let update = applied.as_ref().copied().unwrap_or_default();
         // After the StatefulSet, because an open gate lets Kubernetes replace the next pod. Also if it was refused: drains wait for the gates.
-        let are_pods_written = Box::pin(self.write_pods(client, &pool, &pods, update)).await;
-        let next =
-            Box::pin(self.write_status(client, &pool, inputs, update, applied?.err())).await?;
-        let pause = match are_pods_written {
-            true => (self.order.is_waiting() || self.gates.is_waiting()).then_some(STATUS_INTERVAL),
-            false => Some(POD_RETRY_INTERVAL),
-        };
-        Ok(next.or(pause.map(|pause| Instant::now() + pause)))
+        Box::pin(self.write_pods(client, &pool, &pods, update)).await;
+        if applied.is_ok()
+            && let Ok(service) = headless_service(&pool)
+        {
+            let (store, retries) = (&mut self.services, &mut self.retries);
+            Box::pin(apply_changed(
+                client,
+                &self.pool.name,
+                store,
+                retries,
+                Target::Service,
+                service,
+            ))
+            .await;
+        }
+        self.retries.forget_unwanted();
+        let error = applied.err();
+        let next_status = Box::pin(self.report(client, &pool, &pods, inputs, update, error)).await;
+        let is_waiting =
+            self.order.is_waiting() || self.gates.is_waiting() || self.is_taking_over(&pods);
+        let next_check = is_waiting.then(|| Instant::now() + STATUS_INTERVAL);
+        [next_status, next_check, self.retries.next()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
-    /// Returns whether all writes have succeeded. A failure for one pod does not delay the others.
+    /// Whether this leader has yet to learn which EndpointSlices are stale.
+    fn is_taking_over(&self, pods: &PoolPods) -> bool {
+        let is_new = |since: Instant| since.elapsed() < TAKEOVER_TIME_MAX;
+        !pods.is_compared && self.leads_since.is_some_and(is_new)
+    }
+
     async fn write_pods(
         &mut self,
         client: &Client,
         pool: &ShardPool,
         all: &PoolPods,
         update: Update,
-    ) -> bool {
+    ) {
         let delay = pool
             .spec
             .load_balancer_delay()
             .unwrap_or(LOAD_BALANCER_DELAY);
-        let mut results = Vec::new();
+        let retries = &mut self.retries;
         for (pod, change) in self.gates.due(all, delay, self.started.elapsed()) {
-            results.push(pods::change_gate(client, pod, change).await);
+            let write = pods::change_gate(client, pod, change);
+            retries
+                .attempt(Target::Gate(pod.shard), &pod.uid, write)
+                .await;
         }
-        for (pod, _) in all.0.values() {
-            results.push(pods::write_zone(client, pod).await);
+        for (pod, _) in all.pods.values() {
+            let write = pods::write_zone(client, pod);
+            retries
+                .attempt(Target::Zone(pod.shard), &pod.uid, write)
+                .await;
             if update == Update::Repair(pod.shard) && !pod.terminating {
-                results.push(pods::replace(client, pod).await);
+                let write = pods::replace(client, pod);
+                retries
+                    .attempt(Target::Repair(pod.shard), &pod.uid, write)
+                    .await;
             }
         }
-        let Some(failure) = results.into_iter().find_map(Result::err) else {
-            return true;
-        };
-        tracing::warn!(pool = %self.pool, error = failure.error, "cannot update the pod of a shard; retrying");
-        false
     }
 
-    /// Returns the time of the next call if it is too early.
-    async fn write_status(
+    /// Writes the status, and an Event for each new failure. Returns the time of the next call if
+    /// it is too early.
+    async fn report(
         &mut self,
         client: &Client,
         pool: &ShardPool,
+        pods: &PoolPods,
         inputs: &Inputs,
         update: Update,
         error: Option<PoolError>,
-    ) -> Result<Option<Instant>, Failure> {
+    ) -> Option<Instant> {
+        let of_gateways = pods
+            .failures
+            .iter()
+            .map(|message| FailedWrite::new(message));
+        let failed: Vec<FailedWrite> = (self.retries.failed())
+            .chain(of_gateways)
+            .chain(inputs.failures.iter().cloned())
+            .collect();
+        let of_status = self.retries.message(Target::Status).map(FailedWrite::new);
+        self.events
+            .record_failures(client, pool, of_status.iter().chain(&failed));
+        let own = [Target::StatefulSet, Target::Service];
+        // The status must not say that this generation is ready. The retry decides what it says.
+        if own.iter().any(|target| self.retries.is_undecided(*target)) {
+            return None;
+        }
         let now = Instant::now();
         if now < self.next_status {
-            return Ok(Some(self.next_status));
+            return Some(self.next_status);
         }
         let facts = Facts {
             pool,
@@ -266,24 +297,37 @@ impl Reconciler {
             gateways: inputs.gateways,
             size: inputs.size.as_ref(),
             error: error.as_ref(),
+            writes: WriteFacts {
+                own: own.iter().find_map(|target| self.retries.message(*target)),
+                failed: &failed,
+                stale: pods.stale.as_ref(),
+                is_taking_over: self.is_taking_over(pods),
+            },
         };
         let status = status(facts, &Time(Timestamp::now()));
-        if pool.status.as_ref() != Some(&status) {
-            self.next_status = now + STATUS_INTERVAL;
-            let api: Api<ShardPool> = Api::namespaced(client.clone(), &self.pool.namespace);
-            let patch = Patch::Apply(json!({
-                "apiVersion": ShardPool::api_version(&()), "kind": ShardPool::kind(&()),
-                "metadata": {"uid": pool.metadata.uid},
-                "status": status,
-            }));
-            let params = PatchParams::apply(FIELD_MANAGER).force();
-            let request = api.patch_status(&self.pool.name, &params, &patch);
-            self.pools.update(with_timeout(request).await?);
+        if pool.status.as_ref() == Some(&status) {
+            self.retries.forget(Target::Status);
+            return None;
         }
-        Ok(None)
+        self.next_status = now + STATUS_INTERVAL;
+        let api: Api<ShardPool> = Api::namespaced(client.clone(), &self.pool.namespace);
+        let patch = Patch::Apply(json!({
+            "apiVersion": ShardPool::api_version(&()), "kind": ShardPool::kind(&()),
+            "metadata": {"uid": pool.metadata.uid},
+            "status": status,
+        }));
+        let params = PatchParams::apply(FIELD_MANAGER).force();
+        let write = async {
+            let written = with_timeout(api.patch_status(&self.pool.name, &params, &patch)).await;
+            written.map_err(|failure| failure.during("write the status of the ShardPool"))
+        };
+        if let Some(written) = self.retries.attempt(Target::Status, "", write).await {
+            self.pools.update(written);
+        }
+        None
     }
 
-    /// Writes the StatefulSet and the headless Service. Returns what the StatefulSet permits, or an error in the spec of the ShardPool;
+    /// Writes the StatefulSet. Returns what it permits, or an error in the spec of the ShardPool;
     /// nothing is written then.
     async fn apply_shards(
         &mut self,
@@ -291,15 +335,19 @@ impl Reconciler {
         pool: &ShardPool,
         pods: &PoolPods,
         inputs: &Inputs,
-    ) -> Result<Result<Update, PoolError>, Failure> {
+    ) -> Result<Update, PoolError> {
         let current = self.stateful_sets.get(&self.shards_ref());
         let status = current.and_then(|current| current.status.as_ref());
         let updating = status.filter(|of| of.update_revision != of.current_revision);
         let revision = updating.and_then(|of| of.update_revision.as_deref());
+        let strategy = current.and_then(|current| current.spec.as_ref()?.update_strategy.as_ref());
+        let partition = strategy.and_then(|strategy| strategy.rolling_update.as_ref()?.partition);
         let current = current.and_then(|current| current.spec.as_ref()?.replicas);
+        let reached = pods.stale.as_ref().and_then(|stale| stale.reached.last());
+        let reached = reached.map_or(0, |shard| shard.0.saturating_add(1));
         let replicas = replicas(
             target(pool, inputs.size.as_ref(), current),
-            inputs.shards_in_use,
+            inputs.shards_in_use.map(|in_use| in_use.max(reached)),
             current,
         );
         let (template, now) = (template(pool, &self.settings), self.started.elapsed());
@@ -312,24 +360,31 @@ impl Reconciler {
             },
             now,
         );
-        let set = stateful_set(pool, &template, replicas, update);
-        let desired = headless_service(pool).and_then(|service| Ok((service, set?)));
-        let (service, stateful_set) = match desired {
-            Ok(desired) => desired,
-            Err(error) => return Ok(Err(error)),
-        };
-        let name = &self.pool.name;
-        apply_changed(client, name, &mut self.services, service).await?;
-        let is_written = apply_changed(client, name, &mut self.stateful_sets, stateful_set).await?;
-        if is_written && current != Some(replicas) {
-            self.record_scaling(client, pool, current, replicas, inputs.size.as_ref())
-                .await;
+        // The previous leader may have raised the partition for slices that are still stale.
+        let update = update.keeping(partition.filter(|_| self.is_taking_over(pods)).unwrap_or(0));
+        let set = stateful_set(pool, &template, replicas, update)?;
+        let (store, retries) = (&mut self.stateful_sets, &mut self.retries);
+        let is_written = Box::pin(apply_changed(
+            client,
+            &self.pool.name,
+            store,
+            retries,
+            Target::StatefulSet,
+            set,
+        ))
+        .await;
+        if self.retries.has_failed(Target::StatefulSet) {
+            // Without the strategy `OnDelete`, a repaired pod would get the old template again.
+            return Ok(Update::Proceed);
         }
-        Ok(Ok(update))
+        if is_written && current != Some(replicas) {
+            self.record_scaling(client, pool, current, replicas, inputs.size.as_ref());
+        }
+        Ok(update)
     }
 
     /// Writes a Kubernetes Event for the ShardPool.
-    async fn record_scaling(
+    fn record_scaling(
         &self,
         client: &Client,
         pool: &ShardPool,
@@ -349,33 +404,24 @@ impl Reconciler {
             ),
         };
         tracing::info!(pool = %self.pool, shards = new, old, "pool scaled");
-        let event = Event {
-            type_: EventType::Normal,
-            reason: reason.to_string(),
-            note: Some(match size {
-                Some(size) if pool.spec.autoscaling.is_some() => format!("{note}: {}", size.reason),
-                _ => note,
-            }),
-            action: "Scale".into(),
-            secondary: None,
+        let note = match size {
+            Some(size) if pool.spec.autoscaling.is_some() => format!("{note}: {}", size.reason),
+            _ => note,
         };
-        let pool = pool.object_ref(&());
-        if let Err(error) = Recorder::new(client.clone(), self.reporter.clone())
-            .publish(&event, &pool)
-            .await
-        {
-            tracing::debug!(error = %Chain(&error), "cannot write a Kubernetes Event");
-        }
+        self.events.record_scaling(client, pool, reason, note);
     }
 }
 
-/// Applies an object if it differs from the existing one. Returns whether it did.
+/// Applies an object if it needs a write, and no delay after a failure forbids it. Returns whether
+/// it was written.
 async fn apply_changed<K>(
     client: &Client,
     pool: &str,
     store: &mut ObjectStore<K>,
+    retries: &mut Retries,
+    target: Target,
     desired: K,
-) -> Result<bool, Failure>
+) -> bool
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
         + Clone
@@ -383,17 +429,23 @@ where
         + Serialize
         + Debug,
 {
-    let current = store.get(&ObjectRef::of(desired.meta()));
-    if current.is_some_and(|current| !differs(current, &desired)) {
-        return Ok(false);
+    if !store.needs_write(&desired) {
+        retries.forget(target);
+        return false;
     }
     let is_managed = |meta: &ObjectMeta| is_managed(meta, pool);
-    let uid = current
+    let uid = store
+        .get(&ObjectRef::of(desired.meta()))
         .map(Resource::meta)
         .filter(|meta| is_managed(meta))
         .and_then(|meta| meta.uid.clone());
-    store.update(apply(client, is_managed, desired, uid).await?);
-    Ok(true)
+    let input = applied_hash(&desired).cloned().unwrap_or_default();
+    let write = apply(client, is_managed, desired.clone(), uid);
+    let Some(answer) = retries.attempt(target, &input, write).await else {
+        return false;
+    };
+    store.written(&desired, answer);
+    true
 }
 
 /// Whether an object was created for the ShardPool.

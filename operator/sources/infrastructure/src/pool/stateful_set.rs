@@ -208,6 +208,11 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
             "labelSelector": {"matchLabels": selector(name)},
         })
     });
+    let mut node_selector = spec.node_selector.clone();
+    // The spread over nodes would otherwise send pods to untainted Windows nodes.
+    node_selector
+        .entry("kubernetes.io/os".into())
+        .or_insert_with(|| "linux".into());
     let grace_period = drain.wait_seconds + drain.timeout_seconds + SHUTDOWN_SECONDS;
     let mut pod = json!({
         "serviceAccountName": settings.service_account,
@@ -216,6 +221,7 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
         "enableServiceLinks": false,
         "terminationGracePeriodSeconds": grace_period,
         "securityContext": security_context(spec.security_context.as_ref()),
+        "nodeSelector": node_selector,
         "topologySpreadConstraints": spread,
         "readinessGates": [{"conditionType": GATE}],
         "containers": [container(pool, settings)],
@@ -237,10 +243,6 @@ fn pod(pool: &ShardPool, settings: &PodSettings) -> Value {
         telemetry::volumes(&spec.telemetry).map(|(volume, _)| volume),
     );
     let optional = [
-        (
-            "nodeSelector",
-            (!spec.node_selector.is_empty()).then(|| json!(spec.node_selector)),
-        ),
         (
             "tolerations",
             (!spec.tolerations.is_empty()).then(|| json!(spec.tolerations)),

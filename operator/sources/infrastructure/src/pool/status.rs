@@ -7,8 +7,13 @@ use api_pool::{PoolSize, ServiceSettings, ShardPool, ShardPoolStatus, Sizing};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
+use crate::failures::FailedWrite;
 use crate::pool::stateful_set::{PoolError, pod_selector};
 use crate::pool::update_order::Update;
+use crate::shards::StaleSlices;
+
+/// Failed writes whose messages are in the status.
+const FAILURES_MAX: usize = 8;
 
 /// The settings of a ShardPool that concern Gateways.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,6 +68,19 @@ pub(crate) struct Facts<'a> {
     pub(crate) update: Update,
     /// An error in the spec.
     pub(crate) error: Option<&'a PoolError>,
+    pub(crate) writes: WriteFacts<'a>,
+}
+
+/// What failed writes mean for a ShardPool's status.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct WriteFacts<'a> {
+    /// Why the StatefulSet or its Service cannot be written.
+    pub(crate) own: Option<&'a str>,
+    /// All that no Gateway reports, including the `own` one.
+    pub(crate) failed: &'a [FailedWrite],
+    pub(crate) stale: Option<&'a StaleSlices>,
+    /// Whether a new leader does not know yet which slices are stale.
+    pub(crate) is_taking_over: bool,
 }
 
 /// Returns the status of a ShardPool. `now` is the transition time of conditions that change.
@@ -74,6 +92,7 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         error,
         size,
         update,
+        writes,
     } = facts;
     let desired = target(
         pool,
@@ -104,6 +123,29 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         }
     };
     let name = pool.metadata.name.as_deref().unwrap_or_default();
+    let unwritten = || {
+        writes
+            .own
+            .map(|message| (false, Reason::WriteFailed, message.to_owned()))
+    };
+    let inherited = || {
+        let mut old = old.iter().filter(|_| writes.is_taking_over);
+        let old =
+            old.find(|old| Reason::parse(&old.reason) == Some(Reason::WaitingForEndpoints))?;
+        Some((true, Reason::WaitingForEndpoints, old.message.clone()))
+    };
+    let progress = unwritten()
+        .or_else(|| writes.stale.map(waiting_for_endpoints))
+        .or_else(inherited)
+        .or_else(|| held(name, update))
+        .unwrap_or_else(|| progressing(desired, stateful_set, error));
+    let readiness = unwritten().unwrap_or_else(|| ready(desired, ready_replicas, error));
+    let mut conditions = vec![
+        condition(types::READY, readiness),
+        condition(types::PROGRESSING, progress),
+        condition(types::SCALING_LIMITED, scaling_limited(size)),
+    ];
+    conditions.extend(degraded(writes.failed).map(|content| condition(types::DEGRADED, content)));
     ShardPoolStatus {
         observed_generation,
         replicas,
@@ -113,19 +155,27 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         load_percent: size.map(|size| size.load_percent as i32),
         reason: size.map(|size| size.reason.clone()),
         selector: Some(pod_selector(name)),
-        conditions: vec![
-            condition(types::READY, ready(desired, ready_replicas, error)),
-            condition(
-                types::PROGRESSING,
-                held(name, update).unwrap_or_else(|| progressing(desired, stateful_set, error)),
-            ),
-            condition(types::SCALING_LIMITED, scaling_limited(size)),
-        ],
+        conditions,
     }
 }
 
 /// Whether the condition is true, its reason and its message.
 type ConditionContent = (bool, Reason, String);
+
+fn degraded(failed: &[FailedWrite]) -> Option<ConditionContent> {
+    let shown = failed.iter().take(FAILURES_MAX);
+    let mut messages: Vec<String> = shown.map(|write| write.message.clone()).collect();
+    if failed.len() > FAILURES_MAX {
+        let more = failed.len() - FAILURES_MAX;
+        messages.push(format!("the operator's log has {more} more"));
+    }
+    (!failed.is_empty()).then(|| (true, Reason::WriteFailed, messages.join("; ")))
+}
+
+fn waiting_for_endpoints(stale: &StaleSlices) -> ConditionContent {
+    let message = format!("updates, scale-ins and drains wait for {}", stale.message);
+    (true, Reason::WaitingForEndpoints, message)
+}
 
 fn scaling_limited(size: Option<&PoolSize>) -> ConditionContent {
     match size.and_then(|size| size.shortage.clone()) {

@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::stateful_set::{PodSettings, PoolError, headless_service};
-use super::status::{Facts, PoolSpec, replicas, status};
+use super::status::{Facts, PoolSpec, WriteFacts, replicas, status};
 use super::update_order::Update;
 use crate::difference::differs;
 use crate::tests::check;
@@ -31,7 +31,7 @@ fn stateful_set(
     super::stateful_set::stateful_set(pool, &template, replicas, Update::Proceed)
 }
 
-fn settings() -> PodSettings {
+pub(crate) fn settings() -> PodSettings {
     PodSettings {
         image: "shardway/shard-proxy:0.1.0".into(),
         pull_policy: None,
@@ -142,6 +142,26 @@ fn pods_get_labels_and_annotations_but_keep_their_selector() {
 }
 
 #[test]
+fn pods_run_on_linux_unless_the_selector_says_otherwise() {
+    for (own, expected) in [
+        (json!({}), json!({"kubernetes.io/os": "linux"})),
+        (
+            json!({"pool": "edge"}),
+            json!({"kubernetes.io/os": "linux", "pool": "edge"}),
+        ),
+        (
+            json!({"kubernetes.io/os": "other"}),
+            json!({"kubernetes.io/os": "other"}),
+        ),
+    ] {
+        assert_eq!(
+            template(json!({"nodeSelector": own}))["spec"]["nodeSelector"],
+            expected
+        );
+    }
+}
+
+#[test]
 fn every_empty_dir_has_a_size_limit() {
     let template = template(json!({}));
     let volumes = template["spec"]["volumes"].as_array().unwrap().iter();
@@ -240,6 +260,7 @@ fn conditions(set: Option<&StatefulSet>) -> [String; 2] {
         error: None,
         size: None,
         update: Update::Proceed,
+        writes: WriteFacts::default(),
     };
     let status = status(facts, &at(0));
     let lines = status
@@ -301,6 +322,7 @@ fn a_transition_time_changes_only_with_the_status_of_its_condition() {
             error: None,
             size: None,
             update: Update::Proceed,
+            writes: WriteFacts::default(),
         };
         status(facts, &at(second))
     };
@@ -322,6 +344,7 @@ fn an_error_in_the_spec_is_in_the_conditions() {
         error: Some(&error),
         size: None,
         update: Update::Proceed,
+        writes: WriteFacts::default(),
     };
     let status = status(facts, &at(0));
     assert_eq!(status.conditions[0].reason, "Invalid");

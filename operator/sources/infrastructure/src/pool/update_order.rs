@@ -22,9 +22,27 @@ pub(crate) enum Update {
     /// Keep those below `partition`, because the shard `down` is not available.
     Hold { partition: i32, down: ShardId },
     /// The same while no pod is outdated. Kubernetes would follow `kubectl rollout restart` before the operator could hold it.
+    /// Also keeps the pods that stale EndpointSlices reach.
     Guard { partition: i32 },
     /// Delete none. The operator deletes the pod of this shard, which then comes back with the new template.
     Repair(ShardId),
+}
+
+impl Update {
+    /// Returns the decision that also keeps the pods below `minimum`.
+    pub(super) fn keeping(self, minimum: i32) -> Self {
+        match self {
+            Self::Proceed if minimum > 0 => Self::Guard { partition: minimum },
+            Self::Hold { partition, down } => Self::Hold {
+                partition: partition.max(minimum),
+                down,
+            },
+            Self::Guard { partition } => Self::Guard {
+                partition: partition.max(minimum),
+            },
+            Self::Proceed | Self::Repair(_) => self,
+        }
+    }
 }
 
 /// What a current pod has.
@@ -51,7 +69,7 @@ impl UpdateOrder {
         newest: Newest<'_>,
         now: Duration,
     ) -> Update {
-        let pod = |shard: &ShardId| pods.0.get(shard).map(|(pod, _)| pod);
+        let pod = |shard: &ShardId| pods.pods.get(shard).map(|(pod, _)| pod);
         let is_outdated = |pod: &ShardPod| {
             pod.marks.template.as_deref() != Some(newest.template)
                 || newest
@@ -93,7 +111,10 @@ impl UpdateOrder {
             && !shards().any(|shard| pod(&shard).is_some_and(is_outdated));
         let last_serving = shards().rfind(|shard| pod(shard).is_some_and(serves));
         let above = |shard: ShardId| shard.0.cast_signed() + 1;
-        match (self.repairing, first_down, next, last_serving) {
+        let reached = pods.stale.iter().flat_map(|stale| &stale.reached);
+        let needed = reached.filter(|shard| is_at_rest || pod(shard).is_some_and(is_outdated));
+        let needed = needed.max().copied();
+        let update = match (self.repairing, first_down, next, last_serving) {
             (Some(shard), ..) => Update::Repair(shard),
             (_, Some(down), Some(next), _) if down < next => Update::Hold {
                 partition: above(next),
@@ -103,7 +124,8 @@ impl UpdateOrder {
                 partition: above(last),
             },
             _ => Update::Proceed,
-        }
+        };
+        update.keeping(needed.map_or(0, above))
     }
 
     /// Whether a later call can have another result for the same pods.
@@ -136,7 +158,10 @@ mod tests {
             };
             (ShardId(shard), (pod, SliceMembership::Incomplete))
         });
-        PoolPods(pods.collect())
+        PoolPods {
+            pods: pods.collect(),
+            ..PoolPods::default()
+        }
     }
 
     const NEWEST: Newest = Newest {
@@ -217,7 +242,7 @@ mod tests {
         assert_eq!(next(&pods, NEWEST), Update::Guard { partition: 2 });
         assert_eq!(next(&pods, restarted), hold(2, 0));
         // Behind a partition, the last pod would come back with the old revision.
-        pods.0.get_mut(&ShardId(1)).unwrap().0.marks.revision = "restarted".into();
+        pods.pods.get_mut(&ShardId(1)).unwrap().0.marks.revision = "restarted".into();
         assert_eq!(next(&pods, restarted), Update::Proceed);
     }
 }

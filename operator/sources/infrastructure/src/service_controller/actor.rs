@@ -16,7 +16,7 @@ use super::publisher::Publisher;
 use super::watches::WatchEvent;
 use super::write::{WriteResult, read_zone, write_all};
 use super::{Inbox, Pending};
-use crate::cluster_state::{ClusterState, Written};
+use crate::cluster_state::{ClusterState, Lane, Written};
 use crate::metrics::Metrics;
 use crate::observed::ObservedService;
 use crate::queue::{Outcome, WorkQueue};
@@ -25,22 +25,25 @@ use crate::shards::PoolPods;
 use crate::store::ObjectRef;
 use crate::tasks::sleep_until;
 
-/// Maximum number of Gateways whose objects are written at the same time.
+/// Maximum number of Gateways whose objects are written at the same time, in each [`Lane`].
 const WRITES_MAX: usize = 16;
 /// Maximum number of watch events between two writes.
 const EVENTS_PER_TURN: usize = 512;
-/// Maximum number of plans between two yields to other tasks. After a change of leaders, most plans are empty.
+/// Maximum number of plans of a lane between two yields to other tasks. After a change of leaders, most plans are empty.
 const PLANS_PER_TURN: usize = 64;
 /// Delay before nodes that could not be read are read again.
 const NODE_RETRY: Duration = Duration::from_secs(60);
-/// Interval at which the slices are searched for new pods.
+/// Longest wait of the first writes for the zones of the nodes.
+const ZONES_TIME_MAX: Duration = Duration::from_secs(5);
+/// Interval at which the slices are searched for new pods, and checked for being stale.
 const LISTING_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) struct Actor {
     api_server: ApiServer,
     pool: PoolKey,
     state: ClusterState,
-    queue: WorkQueue,
+    /// One for each [`Lane`].
+    queues: [WorkQueue; 2],
     /// Set while this replica leads.
     client: Option<Client>,
     /// Whether the zones of the first shards have been looked up.
@@ -65,7 +68,7 @@ impl Actor {
             api_server,
             state: ClusterState::new(pool.clone(), watches),
             pool,
-            queue: WorkQueue::default(),
+            queues: Default::default(),
             client: None,
             has_zones: false,
             failed_nodes: Vec::new(),
@@ -82,7 +85,10 @@ impl Actor {
         mut events: mpsc::Receiver<WatchEvent>,
         observed: mpsc::Sender<ObservedService>,
     ) {
-        self.queue.tenants = inbox.tenants.clone();
+        for queue in &mut self.queues {
+            queue.tenants = inbox.tenants.clone();
+        }
+        let mut shards_listed_at = None;
         let mut writes = FuturesUnordered::new();
         let mut zones = FuturesUnordered::new();
         let mut listings = tokio::time::interval(LISTING_INTERVAL);
@@ -92,19 +98,31 @@ impl Actor {
                 zones.push(read_zone(self.api_server.client(), node));
             }
             // Otherwise, a new leader would write all slices without zones, and then again with zones.
-            self.has_zones |= self.state.has_shards() && zones.is_empty();
-            let mut plans = PLANS_PER_TURN;
-            while self.has_zones && writes.len() < WRITES_MAX {
-                let Some(write) = self.next_write(&mut plans) else {
-                    break;
-                };
-                writes.push(write);
+            if !self.has_zones && self.state.has_shards() {
+                let waited = shards_listed_at.get_or_insert_with(Instant::now).elapsed();
+                self.has_zones = zones.is_empty() || waited >= ZONES_TIME_MAX;
             }
-            let must_yield = plans == 0;
-            let waiting = self.queue.len() as u64;
-            self.metrics.waiting.store(waiting, Ordering::Relaxed);
+            let mut must_yield = false;
+            for lane in Lane::ALL {
+                let mut plans = PLANS_PER_TURN;
+                while self.has_zones && self.queue(lane).in_progress() < WRITES_MAX {
+                    let Some(write) = self.next_write(lane, &mut plans) else {
+                        break;
+                    };
+                    writes.push(write);
+                }
+                must_yield |= plans == 0;
+            }
+            let waiting = self.queues.iter().map(WorkQueue::len).max().unwrap_or(0);
+            self.metrics
+                .waiting
+                .store(waiting as u64, Ordering::Relaxed);
             let next = self.publisher.next(&self.state);
-            let next_retry = self.queue.next_retry().filter(|_| self.client.is_some());
+            // A lane that cannot start a write would not take the retry, and the loop would spin.
+            let can_write = self.client.is_some() && self.has_zones;
+            let queues = self.queues.iter();
+            let open = queues.filter(|queue| can_write && queue.in_progress() < WRITES_MAX);
+            let next_retry = open.filter_map(WorkQueue::next_retry).min();
             tokio::select! {
                 () = inbox.changed.notified() => {
                     let pending = std::mem::take(&mut *inbox.pending.lock());
@@ -121,7 +139,7 @@ impl Actor {
                 }
                 Some(result) = writes.next() => self.on_written(result),
                 Some(result) = zones.next() => self.on_zone(result),
-                _ = listings.tick() => self.publish_pods(),
+                _ = listings.tick() => self.on_tick(),
                 () = sleep_until(self.retry_nodes_at) => {
                     self.retry_nodes_at = None;
                     for node in self.failed_nodes.drain(..) {
@@ -148,6 +166,7 @@ impl Actor {
             self.client = None;
             self.state.reset();
             self.publisher.reset();
+            self.publish_pods();
         }
         if pending.client.is_some() {
             self.client = pending.client;
@@ -157,8 +176,9 @@ impl Actor {
         for (gateway, desired) in pending.desired {
             let service = self.state.set(&gateway, desired);
             // The new state may not have the cause of earlier failures.
-            self.queue.forget(&service);
-            self.queue.add(&service);
+            for lane in Lane::ALL {
+                self.add_at_once(lane, &service);
+            }
             self.publisher.mark_stale([service]);
         }
         if pending.is_complete {
@@ -196,27 +216,51 @@ impl Actor {
     }
 
     fn apply_event(&mut self, event: WatchEvent) {
-        let services = match event {
-            WatchEvent::Service(watch, event) => self.state.apply_service(watch, *event),
-            WatchEvent::Slice(watch, event) => self.state.apply_slice(watch, *event),
+        match event {
+            WatchEvent::Service(watch, event) => {
+                let services = self.state.apply_service(watch, *event);
+                for service in &services {
+                    self.add(Lane::Service, service);
+                    self.add_at_once(Lane::Slices, service);
+                }
+                self.publisher.mark_stale(services);
+            }
+            WatchEvent::Slice(watch, event) => {
+                let services = self.state.apply_slice(watch, *event);
+                for service in &services {
+                    self.add(Lane::Slices, service);
+                }
+                self.publisher.mark_stale(services);
+            }
             // Dropping the mark records that the earlier events have taken effect.
-            WatchEvent::CaughtUp(mark) => return drop(mark),
+            WatchEvent::CaughtUp(mark) => drop(mark),
             WatchEvent::Pod(event) => {
                 let services = self.state.apply_pod(*event);
-                self.publish_pods();
-                return self.enqueue(services);
+                self.on_shards_changed(&services);
             }
-        };
-        self.publisher.mark_stale(services.iter().cloned());
-        self.enqueue(services);
+        }
+    }
+
+    fn on_shards_changed(&mut self, services: &[ObjectRef]) {
+        self.publish_pods();
+        for service in services {
+            self.add_at_once(Lane::Slices, service);
+        }
+    }
+
+    fn on_tick(&mut self) {
+        let overdue = self.state.find_overdue(Instant::now());
+        self.publisher.mark_stale(overdue);
+        let stale = self.state.stale_count() as u64;
+        self.metrics.stale.store(stale, Ordering::Relaxed);
+        self.publish_pods();
     }
 
     fn on_zone(&mut self, result: Result<(String, Option<String>), String>) {
         match result {
             Ok((node, zone)) => {
                 let services = self.state.set_zone(&node, zone);
-                self.publish_pods();
-                self.enqueue(services);
+                self.on_shards_changed(&services);
             }
             Err(node) => {
                 self.failed_nodes.push(node);
@@ -226,76 +270,125 @@ impl Actor {
         }
     }
 
-    fn publish_pods(&self) {
+    fn publish_pods(&mut self) {
         let pods = self.state.pool_pods();
         self.pods
             .send_if_modified(|published| std::mem::replace(published, pods) != *published);
     }
 
+    fn queue(&mut self, lane: Lane) -> &mut WorkQueue {
+        &mut self.queues[lane as usize]
+    }
+
     fn enqueue(&mut self, services: Vec<ObjectRef>) {
         for service in services {
-            self.queue.add(&service);
+            for lane in Lane::ALL {
+                self.add(lane, &service);
+            }
         }
+    }
+
+    fn add(&mut self, lane: Lane, service: &ObjectRef) {
+        self.queue(lane).add(service);
+        if lane == Lane::Slices && self.client.is_some() {
+            self.state.expect_slices(service, Instant::now());
+        }
+    }
+
+    /// Also ends a delay, because an input has changed. That causes no more writes than the same
+    /// change would cause without failures.
+    fn add_at_once(&mut self, lane: Lane, service: &ObjectRef) {
+        self.queue(lane).forget(service);
+        self.add(lane, service);
     }
 
     /// Returns the writes for the next Gateway that needs some. Each plan reduces `plans`; returns `None` when it is 0.
     fn next_write(
         &mut self,
+        lane: Lane,
         plans: &mut usize,
     ) -> Option<impl Future<Output = WriteResult> + Send + use<>> {
-        let client = self.client.as_ref()?;
+        let client = self.client.clone()?;
         while *plans > 0 {
-            let service = self.queue.next(Instant::now())?;
+            let service = self.queue(lane).next(Instant::now())?;
             if !self.state.is_listed(&service) {
                 continue;
             }
             *plans -= 1;
-            let writes = self.state.plan(&service);
+            let writes = self.state.plan(lane, &service);
             if writes.is_empty() {
-                self.queue.forget(&service);
-                self.state.finish_deletion(&service);
+                self.on_settled(lane, service);
                 continue;
             }
-            self.queue.start(&service);
+            self.queue(lane).start(&service);
             let departure = self.state.departure(&service);
-            let (client, pool) = (client.clone(), self.pool.clone());
-            return Some(write_all(client, pool, service, departure, writes));
+            let pool = self.pool.clone();
+            return Some(write_all(client, pool, (lane, service), departure, writes));
         }
         None
     }
 
+    /// The objects of a lane are as desired.
+    fn on_settled(&mut self, lane: Lane, service: ObjectRef) {
+        self.queue(lane).forget(&service);
+        if !self
+            .queues
+            .iter()
+            .any(|queue| queue.is_in_progress(&service))
+        {
+            self.state.finish_deletion(&service);
+        }
+        if self.state.set_succeeded(lane, &service) {
+            self.publisher.mark_stale([service]);
+        }
+    }
+
     fn on_written(&mut self, result: WriteResult) {
         let WriteResult {
+            lane,
             service,
+            began,
             written,
             failure,
+            unwritten,
         } = result;
+        let has_new_service = lane == Lane::Service && !written.is_empty();
         for written in written {
             let count = match &written {
-                Written::Service(_) | Written::Slice(_) => &self.metrics.written,
+                Written::Service(..) | Written::Slice(..) => &self.metrics.written,
                 Written::DeletedService(..) | Written::DeletedSlice(..) => &self.metrics.deleted,
             };
             count.fetch_add(1, Ordering::Relaxed);
             self.state.apply_written(written);
         }
+        let now = Instant::now();
         let outcome = match &failure {
             None => {
-                self.log_conflict(&service);
+                self.log_conflict(lane, &service);
+                self.state.set_succeeded(lane, &service);
                 Outcome::Written
             }
             Some(failure) => {
                 self.log_failure(&service, failure);
+                // The end of a term cancels its writes.
+                if self.client.is_some() {
+                    self.state
+                        .set_failed(lane, &service, failure, unwritten, (began, now));
+                }
                 Outcome::Failed(failure.retry_after)
             }
         };
-        let problem = failure.and_then(|failure| failure.problem);
-        self.state.set_rejection(&service, problem);
-        self.queue.finish(&service, outcome, Instant::now());
+        self.queue(lane).finish(&service, outcome, now);
+        // An input may have changed during the write.
+        self.add(lane, &service);
+        if has_new_service {
+            self.add_at_once(Lane::Slices, &service);
+        }
         self.publisher.mark_stale([service]);
     }
 
     fn log_failure(&self, service: &ObjectRef, failure: &Failure) {
-        let count = match failure.problem {
+        let count = match failure.refusal {
             Some(_) => &self.metrics.refused,
             None => &self.metrics.failed,
         };
@@ -308,8 +401,8 @@ impl Actor {
         );
     }
 
-    fn log_conflict(&self, service: &ObjectRef) {
-        if let Some(writes) = self.queue.conflicting_writes(service) {
+    fn log_conflict(&self, lane: Lane, service: &ObjectRef) {
+        if let Some(writes) = self.queues[lane as usize].conflicting_writes(service) {
             tracing::warn!(
                 namespace = service.namespace,
                 service = service.name,

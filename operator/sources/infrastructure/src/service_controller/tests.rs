@@ -11,6 +11,7 @@ use super::*;
 use crate::tests::{desired, pool};
 use fake::FakeApiServer;
 
+mod admission;
 mod fake;
 
 const SERVICES: &str = "services";

@@ -1,58 +1,84 @@
 //! Requests for the objects of one Gateway, and for the zones of nodes.
 
 use api::PoolKey;
+use futures::future::join_all;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::api::DynamicObject;
-use kube::{Api, Client};
+use kube::api::{DynamicObject, Patch, PatchParams};
+use kube::{Api, Client, ResourceExt};
+use serde_json::json;
+use tokio::time::Instant;
 
-use crate::cluster_state::{Write, Written};
+use crate::cluster_state::{Lane, Write, Written};
 use crate::desired::Departure;
 use crate::labels::is_managed;
 use crate::requests::{Failure, apply, delete, with_timeout};
+use crate::slices::kept_pod;
 use crate::store::ObjectRef;
 
 /// Label of a node with its zone.
 const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// The result of the writes for one Gateway.
+/// The result of the writes of one lane for one Gateway.
 pub(super) struct WriteResult {
+    pub(super) lane: Lane,
     pub(super) service: ObjectRef,
+    pub(super) began: Instant,
     pub(super) written: Vec<Written>,
+    /// The first failure.
     pub(super) failure: Option<Failure>,
+    /// The slices that could not be applied.
+    pub(super) unwritten: Vec<ObjectRef>,
 }
 
-/// Executes writes in order until one fails. With a `departure`, the API server must confirm it first.
+/// Executes writes at the same time, so that none waits for one that hangs or fails. With a
+/// `departure`, the API server must confirm it first.
 pub(super) async fn write_all(
     client: Client,
     pool: PoolKey,
-    service: ObjectRef,
+    (lane, service): (Lane, ObjectRef),
     departure: Option<Departure>,
     writes: Vec<Write>,
 ) -> WriteResult {
     let mut result = WriteResult {
+        lane,
         service,
+        began: Instant::now(),
         written: Vec::with_capacity(writes.len()),
         failure: None,
+        unwritten: Vec::new(),
     };
     if let Some(departure) = departure
         && !api::mutation::Mutation::DeleteUnknownServices.is_active()
         && let Err(failure) = confirm(&client, &departure).await
     {
-        result.failure = Some(failure);
+        let action = format!("delete the objects of Gateway {}", departure.gateway);
+        result.failure = Some(failure.during(action));
         return result;
     }
-    for write in writes {
-        match execute(&client, &pool, write).await {
-            Ok(written) => result.written.push(written),
-            Err(failure) => {
-                result.failure = Some(failure);
-                break;
-            }
+    let slices: Vec<Option<ObjectRef>> = writes.iter().map(applied_slice).collect();
+    let outcomes = join_all(
+        writes
+            .into_iter()
+            .map(|write| execute(&client, &pool, write)),
+    )
+    .await;
+    for ((written, failure), slice) in outcomes.into_iter().zip(slices) {
+        result.written.extend(written);
+        if let Some(failure) = failure {
+            result.unwritten.extend(slice);
+            result.failure.get_or_insert(failure);
         }
     }
     result
+}
+
+fn applied_slice(write: &Write) -> Option<ObjectRef> {
+    match write {
+        Write::ApplySlice(slice, _) => Some(ObjectRef::of(&slice.metadata)),
+        Write::ApplyService(..) | Write::DeleteService(..) | Write::DeleteSlice { .. } => None,
+    }
 }
 
 /// A deleted Service loses its address for good, so a watch is not enough evidence.
@@ -68,30 +94,72 @@ async fn confirm(client: &Client, Departure { gateway, class }: &Departure) -> R
     }
 }
 
-async fn execute(client: &Client, pool: &PoolKey, write: Write) -> Result<Written, Failure> {
+/// What a write has changed, and why it has not reached its goal. It can have both.
+type Executed = (Option<Written>, Option<Failure>);
+
+async fn execute(client: &Client, pool: &PoolKey, write: Write) -> Executed {
     let is_managed = |meta: &ObjectMeta| is_managed(pool, meta);
-    Ok(match write {
+    let result = match write {
         Write::ApplyService(service, uid) => {
-            let service = apply(client, is_managed, *service, uid).await?;
-            Written::Service(Box::new(service))
+            let answer = apply(client, is_managed, (*service).clone(), uid).await;
+            answer.map(|answer| Written::Service(Box::new(answer), Some(service)))
         }
         Write::ApplySlice(slice, uid) => {
-            let slice = apply(client, is_managed, *slice, uid).await?;
-            Written::Slice(Box::new(slice))
+            match apply(client, is_managed, (*slice).clone(), uid).await {
+                Ok(answer) => return admitted_slice(pool, slice, answer),
+                Err(failure) => Err(failure),
+            }
         }
         Write::DeleteService(object, uid) => {
-            match delete::<Service>(client, &object, &uid).await? {
-                Some(service) => Written::Service(Box::new(service)),
+            let remaining = delete::<Service>(client, &object, &uid).await;
+            remaining.map(|remaining| match remaining {
+                Some(service) => Written::Service(Box::new(service), None),
                 None => Written::DeletedService(object, uid),
-            }
+            })
         }
-        Write::DeleteSlice(object, uid) => {
-            match delete::<EndpointSlice>(client, &object, &uid).await? {
-                Some(slice) => Written::Slice(Box::new(slice)),
-                None => Written::DeletedSlice(object, uid),
+        Write::DeleteSlice {
+            slice,
+            uid,
+            has_endpoints,
+        } => match delete::<EndpointSlice>(client, &slice, &uid).await {
+            Ok(None) => Ok(Written::DeletedSlice(slice, uid)),
+            Ok(Some(_)) if has_endpoints => empty_slice(client, &slice, &uid).await,
+            Ok(Some(remaining)) => Ok(Written::Slice(Box::new(remaining), None)),
+            Err(failure) if has_endpoints => {
+                // If this fails too, the failed deletion is still the thing to report and to repeat.
+                return (empty_slice(client, &slice, &uid).await.ok(), Some(failure));
             }
-        }
-    })
+            Err(failure) => Err(failure),
+        },
+    };
+    match result {
+        Ok(written) => (Some(written), None),
+        Err(failure) => (None, Some(failure)),
+    }
+}
+
+/// Accepts what admission has made of a slice, unless it still sends connections to a removed shard.
+fn admitted_slice(pool: &PoolKey, sent: Box<EndpointSlice>, answer: EndpointSlice) -> Executed {
+    let failure = kept_pod(pool, &sent, &answer).map(|pod| {
+        Failure::temporary(format!(
+            "admission keeps pod {pod} ready in EndpointSlice {}/{}; exempt the slices of Shardway from the mutation",
+            answer.namespace().unwrap_or_default(),
+            answer.name_any()
+        ))
+    });
+    let sent = failure.is_none().then_some(sent);
+    (Some(Written::Slice(Box::new(answer), sent)), failure)
+}
+
+/// Removes the endpoints of a slice that outlives its deletion. Other pods can get their addresses.
+async fn empty_slice(client: &Client, slice: &ObjectRef, uid: &str) -> Result<Written, Failure> {
+    let ObjectRef { namespace, name } = slice;
+    let api: Api<EndpointSlice> = Api::namespaced(client.clone(), namespace);
+    let patch = Patch::Merge(json!({"metadata": {"uid": uid}, "endpoints": []}));
+    match with_timeout(api.patch(name, &PatchParams::default(), &patch)).await {
+        Ok(slice) => Ok(Written::Slice(Box::new(slice), None)),
+        Err(failure) => Err(failure.during(format_args!("empty EndpointSlice {namespace}/{name}"))),
+    }
 }
 
 /// Reads the zone of a node. Returns the name of the node, and `None` if it has no zone.

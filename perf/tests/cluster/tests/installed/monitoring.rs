@@ -81,7 +81,7 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
     let run = |pages: &[&str], section| {
         pages
             .iter()
-            .for_each(|page| run_section(cluster, root, page, section));
+            .for_each(|page| run_section(cluster, root, &format!("Shardway{page}"), section));
     };
     let wait_for_shards = |count| {
         wait_for_output(
@@ -107,6 +107,7 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
         ],
         "Diagnosis",
     );
+    run_section(cluster, root, "refused-write", "Find the cause");
 
     let operators = [
         "shardway-operator-0",
@@ -132,7 +133,7 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
 }
 
 fn run_section(cluster: &Cluster, root: &Path, page: &str, section: &str) {
-    let text = fs::read_to_string(root.join(format!("runbooks/Shardway{page}.md"))).unwrap();
+    let text = fs::read_to_string(root.join(format!("runbooks/{page}.md"))).unwrap();
     let lines = text
         .split("## ")
         .find(|part| part.starts_with(section))

@@ -162,6 +162,9 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                  Connections can go to shards that no longer exist.")
                 .fix("Remove the cause in the message. See \
                       [a write is refused](../../runbooks/refused-write.md)."),
+            yes(types::DEGRADED, "Ingress",
+                "The EndpointSlices of the shared address are stale.")
+                .fix("Ask the platform team to remove the cause in the message."),
         ],
         Reason::EnoughShards => vec![
             no(types::SCALING_LIMITED, "ShardPool",
@@ -486,6 +489,9 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 .fix("Read the status of the Gateway."),
         ],
         Reason::ParentNotProgrammed => vec![
+            yes(types::DEGRADED, "Ingress",
+                "The Service of the shared address cannot be written, or lacks its address.")
+                .fix("Ask the platform team to remove the cause in the message."),
             no(types::PROGRAMMED, "ListenerSet",
                 "The Gateway has no usable address, port or Service.")
                 .fix("Read `Programmed` of the Gateway."),
@@ -855,8 +861,8 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 .fix("Remove the cause in the message."),
             yes(types::DEGRADED, "ShardPool",
                 "Writes fail that no Gateway reports: of the pool's objects and pods, of the \
-                 objects of a deleted Gateway, of the Service of an XBackend, or of the finalizer \
-                 of a GatewayClass.")
+                 objects of a deleted Gateway, of the Service of an XBackend, of the finalizer of \
+                 a GatewayClass, or of the NetworkPolicy with the target ports.")
                 .fix("Remove the causes in the message."),
             warning("ShardPool, XBackend",
                 "A write has failed. The note has the object and the message of the API server.")

@@ -1,7 +1,9 @@
-//! A fake API server in memory. It supports lists, watches, deletions, and applying without a merge. Tests can make it fail.
+//! A fake API server in memory. It supports lists, watches, deletions, merge patches, and applying without a merge. Tests can make it
+//! fail, and give it an admission rule.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::StreamExt;
 use http_body_util::combinators::UnsyncBoxBody;
@@ -17,6 +19,18 @@ use tokio::sync::{Notify, mpsc};
 const EVENTS_MAX: usize = 4096;
 
 type Response = http::Response<UnsyncBoxBody<Bytes, std::io::Error>>;
+
+/// A write that an admission rule sees. The rule can change each field but the first two.
+pub(super) struct Review<'a> {
+    pub(super) kind: &'a str,
+    pub(super) is_deletion: bool,
+    pub(super) object: Value,
+    pub(super) delay: Duration,
+    /// A status code. The message is `denied by the test`.
+    pub(super) refusal: Option<u16>,
+}
+
+type Rule = Box<dyn Fn(&mut Review<'_>) + Send>;
 
 #[derive(Default)]
 pub(super) struct FakeApiServer {
@@ -39,6 +53,8 @@ struct State {
     held: BTreeSet<String>,
     /// Kinds that were listed.
     listed: BTreeSet<String>,
+    rule: Option<Rule>,
+    events: Vec<Value>,
 }
 
 impl FakeApiServer {
@@ -86,6 +102,22 @@ impl FakeApiServer {
         let mut object = self.get("services", service);
         object["status"] = json!({"loadBalancer": {"ingress": [{"ip": ip}]}});
         self.put("services", object);
+    }
+
+    /// Deletes an object as another client.
+    pub(super) fn remove(&self, kind: &str, name: &str) {
+        self.state
+            .lock()
+            .delete(&(kind.to_owned(), name.to_owned()));
+    }
+
+    /// Replaces the admission rule.
+    pub(super) fn admit(&self, rule: impl Fn(&mut Review<'_>) + Send + 'static) {
+        self.state.lock().rule = Some(Box::new(rule));
+    }
+
+    pub(super) fn events(&self) -> Vec<Value> {
+        self.state.lock().events.clone()
     }
 
     /// Makes the next writes fail.
@@ -156,28 +188,66 @@ impl FakeApiServer {
                 self.state.lock().list(kind)
             };
         }
-        let [.., kind, name] = names.as_slice() else {
-            return status(404, "no such path");
-        };
         let body = body.collect_bytes().await.unwrap();
+        let object: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let (kind, name, is_status) = match *names.as_slice() {
+            [.., "events"] => {
+                self.state.lock().events.push(object.clone());
+                return ok(&object);
+            }
+            [.., kind, name, "status"] => (kind, name, true),
+            [.., kind, name] => (kind, name, false),
+            _ => return status(404, "no such path"),
+        };
+        let key = (kind.to_owned(), name.to_owned());
+        let mut review = Review {
+            kind,
+            is_deletion: parts.method == http::Method::DELETE,
+            object,
+            delay: Duration::ZERO,
+            refusal: None,
+        };
+        {
+            let mut state = self.state.lock();
+            if parts.method == http::Method::GET {
+                return match state.objects.get(&key) {
+                    Some(object) => ok(object),
+                    None => status(404, "not found"),
+                };
+            }
+            state.writes.push(format!("{} {kind}/{name}", parts.method));
+            if !state.failures.is_empty() {
+                let (code, message) = state.failures.remove(0);
+                return status(code, &message);
+            }
+            if let Some(rule) = &state.rule {
+                rule(&mut review);
+            }
+        }
+        if !review.delay.is_zero() {
+            tokio::time::sleep(review.delay).await;
+        }
+        if let Some(code) = review.refusal {
+            return status(code, "denied by the test");
+        }
         let mut state = self.state.lock();
-        let key = ((*kind).to_owned(), (*name).to_owned());
-        if parts.method == http::Method::GET {
-            return match state.objects.get(&key) {
-                Some(object) => ok(object),
-                None => status(404, "not found"),
-            };
-        }
-        state.writes.push(format!("{} {kind}/{name}", parts.method));
-        if !state.failures.is_empty() {
-            let (code, message) = state.failures.remove(0);
-            return status(code, &message);
-        }
-        let response = if parts.method == http::Method::DELETE {
+        let response = if review.is_deletion {
             state.delete(&key)
-        } else {
-            let object = serde_json::from_slice(&body).unwrap();
+        } else if is_status || parts.headers["content-type"] == "application/merge-patch+json" {
+            let Some(mut object) = state.objects.get(&key).cloned() else {
+                return status(404, "not found");
+            };
+            if kind == "pods" && is_status {
+                // The gate is the second condition, and a kubelet derives the first from it.
+                let gate = review.object["status"]["conditions"][0].take();
+                object["status"]["conditions"][0]["status"] = gate["status"].clone();
+                object["status"]["conditions"][1] = gate;
+            } else {
+                merge(&mut object, review.object);
+            }
             ok(&state.put(kind, object))
+        } else {
+            ok(&state.put(kind, review.object))
         };
         drop(state);
         self.changed.notify_waiters();
@@ -185,8 +255,25 @@ impl FakeApiServer {
     }
 }
 
+fn merge(object: &mut Value, patch: Value) {
+    match patch {
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                merge(&mut object[name], value);
+            }
+        }
+        value => *object = value,
+    }
+}
+
 /// Kinds that support lists.
-const KINDS: [&str; 3] = ["services", "endpointslices", "pods"];
+const KINDS: [&str; 5] = [
+    "services",
+    "endpointslices",
+    "pods",
+    "shardpools",
+    "statefulsets",
+];
 
 impl State {
     fn put(&mut self, kind: &str, mut object: Value) -> Value {

@@ -1,0 +1,129 @@
+//! The failed writes of the pool's objects. Each has its own back-off, so that it delays no other.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use api::{Backoff, ShardId};
+use tokio::time::Instant;
+
+use crate::failures::{FailedWrite, Failures};
+use crate::requests::Failure;
+
+/// Delays after failures.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+/// Shortest wait for a retry. One can be due while another rule postpones its write.
+const WAIT_MIN: Duration = Duration::from_millis(100);
+
+/// What a write changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Target {
+    StatefulSet,
+    Service,
+    Gate(ShardId),
+    Zone(ShardId),
+    Repair(ShardId),
+    Status,
+}
+
+/// Bound: three writes for the pool, and three for each shard.
+#[derive(Debug, Default)]
+pub(super) struct Retries {
+    delays: BTreeMap<Target, Delay>,
+    failures: Failures<Target>,
+}
+
+#[derive(Debug)]
+struct Delay {
+    /// Identifies what was written.
+    input: String,
+    /// Failures in a row.
+    count: u32,
+    until: Instant,
+    /// Whether the write was asked for since [`Retries::forget_unwanted`].
+    is_wanted: bool,
+}
+
+impl Retries {
+    /// Executes a write, unless it has failed with the same `input` and its delay has not ended.
+    /// Returns its result if it has succeeded.
+    pub(super) async fn attempt<T>(
+        &mut self,
+        target: Target,
+        input: &str,
+        write: impl Future<Output = Result<T, Failure>>,
+    ) -> Option<T> {
+        let (began, mut count) = (Instant::now(), 0);
+        if let Some(delay) = self.delays.get_mut(&target)
+            && delay.input == input
+        {
+            (delay.is_wanted, count) = (true, delay.count);
+            if began < delay.until {
+                return None;
+            }
+        }
+        let failure = match write.await {
+            Ok(written) => {
+                self.forget(target);
+                return Some(written);
+            }
+            Err(failure) => failure,
+        };
+        tracing::warn!(
+            error = failure.error,
+            "cannot update the shards or the status of a ShardPool; retrying"
+        );
+        let now = Instant::now();
+        self.failures.record(target, &failure, began, now);
+        let delay = Delay {
+            input: input.to_owned(),
+            count: count.saturating_add(1),
+            until: now + BACKOFF.delay(count).max(failure.retry_after),
+            is_wanted: true,
+        };
+        self.delays.insert(target, delay);
+        None
+    }
+
+    pub(super) fn forget(&mut self, target: Target) {
+        self.delays.remove(&target);
+        self.failures.remove(&target);
+    }
+
+    /// Forgets the writes that were not asked for since the last call. The status is written after
+    /// this call, and not each time.
+    pub(super) fn forget_unwanted(&mut self) {
+        self.delays.retain(|target, delay| {
+            std::mem::take(&mut delay.is_wanted) || *target == Target::Status
+        });
+        self.failures
+            .retain(|target| self.delays.contains_key(target));
+    }
+
+    /// When the next delay ends.
+    pub(super) fn next(&self) -> Option<Instant> {
+        let next = self.delays.values().map(|delay| delay.until).min()?;
+        Some(next.max(Instant::now() + WAIT_MIN))
+    }
+
+    pub(super) fn has_failed(&self, target: Target) -> bool {
+        self.failures.contains(&target)
+    }
+
+    /// Whether a write has failed, but too briefly for a report.
+    pub(super) fn is_undecided(&self, target: Target) -> bool {
+        self.has_failed(target) && self.message(target).is_none()
+    }
+
+    /// The message of a reported failure.
+    pub(super) fn message(&self, target: Target) -> Option<&str> {
+        Some(&self.failures.problem(&target)?.message)
+    }
+
+    /// The reported failures, except that of the status.
+    pub(super) fn failed(&self) -> impl Iterator<Item = FailedWrite> {
+        let problems = self.failures.problems();
+        problems
+            .filter(|(target, _)| **target != Target::Status)
+            .map(|(_, problem)| FailedWrite::new(&problem.message))
+    }
+}
