@@ -162,6 +162,14 @@ tests:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardFenced", severity="warning"})', exp_samples: []}
+- name: ShardStuck, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_distribute_stuck_shards_total', values: '0x19 1x39'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardStuck", severity="warning"})', exp_samples: []}
+  - {eval_time: 22m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardStuck", severity="warning"})', exp_samples: [{value: 1}]}
+  - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardStuck", severity="warning"})', exp_samples: []}
 - name: PoolSaturated, warning
   interval: 1m
   input_series:

@@ -255,11 +255,11 @@ impl App {
         must_run("streams", streams, &failed);
         let activate = rollout::activate_prepared(Arc::clone(&node), prepared);
         must_run("activations", activate, &failed);
-        let (pipeline, ended) = OwnThread::start("pipeline", pipeline.run(source));
+        let (pipeline, ended) = OwnThread::start("pipeline", pipeline.run(source))?;
         must_run("pipeline", ended, &failed);
         let mut threads = vec![pipeline];
         if let Some(reconciler) = reconciler {
-            let (thread, ended) = OwnThread::start("members", reconciler);
+            let (thread, ended) = OwnThread::start("members", reconciler)?;
             must_run("members", ended, &failed);
             threads.push(thread);
         }
@@ -280,6 +280,11 @@ impl App {
             () = self.node.stopped() => anyhow::anyhow!("the replicated log has failed; see the lines above"),
             Some(error) = self.failures.recv() => error,
         }
+    }
+
+    /// Hands the leadership over, if the thread of the log still works. Otherwise its lease ends.
+    pub(crate) fn give_up_leading(&self) {
+        self.node.transfer_leadership();
     }
 
     /// Stops after a failure, without the last statuses.

@@ -28,7 +28,7 @@ enum Command {
 pub(crate) fn main() -> anyhow::Result<()> {
     // The word `crds` takes the place of the name of the program.
     let command = Command::parse_from(std::env::args_os().skip(1));
-    let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
+    let runtime = api_progress::runtime(None).context("start the runtime")?;
     runtime.block_on(run(command))
 }
 

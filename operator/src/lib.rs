@@ -47,8 +47,9 @@ pub fn main() -> anyhow::Result<()> {
     if config.exit_with_parent {
         api_settings::exit_with_parent().context("tie this process to its parent")?;
     }
-    let runtime = tokio::runtime::Runtime::new().context("start the runtime")?;
-    runtime.block_on(run(config))
+    let runtime = api_progress::runtime(None).context("start the runtime")?;
+    api_telemetry::start_watchdog(config.log_format).context("start the watchdog")?;
+    api_progress::block_on(&runtime, run(config))
 }
 
 /// The name under which this process was started, without its folder.
@@ -69,6 +70,11 @@ async fn run(config: Config) -> anyhow::Result<()> {
     tokio::select! {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
+        _ = api_progress::stuck() => {
+            app.give_up_leading();
+            // An orderly stop could wait for the stuck thread. The watchdog ends the process.
+            return std::future::pending().await;
+        }
         error = app.failed() => {
             app.abort().await;
             return Err(error);

@@ -3,8 +3,10 @@
 //! The pipeline computes for seconds without an `await`, and a write to the volume can block for any time. On a worker of the runtime, that
 //! also stops the task in the worker's LIFO slot, and can leave the sockets unpolled. The replica then misses Raft's heartbeats and its probes.
 
+use anyhow::Context;
+use api_progress::Kind;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tracing::Instrument;
 
 /// Dropping it cancels the future when the future next yields.
@@ -15,19 +17,23 @@ impl OwnThread {
     pub(crate) fn start(
         name: &'static str,
         work: impl Future<Output = ()> + Send + 'static,
-    ) -> (Self, tokio::task::JoinHandle<()>) {
+    ) -> anyhow::Result<(Self, oneshot::Receiver<()>)> {
         let (stop, mut stopped) = watch::channel(());
-        let work = Box::pin(work.instrument(tracing::info_span!("task", task = name)));
-        let ended = tokio::task::spawn_blocking(move || {
-            Handle::current().block_on(async {
+        let (end, ended) = oneshot::channel();
+        let work = api_progress::watched(work.instrument(tracing::info_span!("task", task = name)));
+        let runtime = Handle::current();
+        let thread = api_progress::spawn(name, Kind::Control, move || {
+            runtime.block_on(async {
                 tokio::select! {
                     biased;
                     _ = stopped.changed() => {}
                     () = work => {}
                 }
             });
+            let _ = end.send(());
         });
-        (Self(stop), ended)
+        thread.with_context(|| format!("start the thread {name}"))?;
+        Ok((Self(stop), ended))
     }
 
     /// Cancels the future, and waits until it is dropped. Its timers would panic after the end of the runtime.
@@ -39,10 +45,9 @@ impl OwnThread {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use std::sync::mpsc;
     use std::time::Duration;
-
-    use tokio::sync::oneshot;
 
     use super::*;
 
@@ -55,7 +60,8 @@ mod tests {
             let _ = begin.send(());
             let _ = report.send(answers.recv_timeout(Duration::from_secs(30)));
             std::future::pending::<()>().await;
-        });
+        })
+        .unwrap();
         assert!(begun.await.is_ok() && answer.send(()).is_ok());
         thread.stop().await;
         assert_eq!(reports.try_recv(), Ok(Ok(())));

@@ -29,6 +29,9 @@ impl AdminApi {
     /// Answers a request for a path.
     pub(crate) fn answer(&self, path: &str) -> Reply {
         match path {
+            "/healthz" | "/readyz" if let Some(stuck) = api_progress::verdict() => {
+                Reply::text(http::StatusCode::SERVICE_UNAVAILABLE, format!("{stuck}\n"))
+            }
             "/healthz" => Reply::text(http::StatusCode::OK, "ok\n"),
             "/readyz" => self.ready(),
             "/metrics" => metrics(&self.sources),

@@ -46,13 +46,9 @@ pub fn main() -> anyhow::Result<()> {
         api_settings::exit_with_parent().context("tie this process to its parent")?;
     }
     // The traffic workers have their own runtimes, so that a scrape or a delta never delays a request.
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .thread_name("control")
-        .enable_all()
-        .build()
-        .context("start the control runtime")?;
-    runtime.block_on(run(config))
+    let runtime = api_progress::runtime(Some("control")).context("start the control runtime")?;
+    api_telemetry::start_watchdog(config.log_format).context("start the watchdog")?;
+    api_progress::block_on(&runtime, run(config))
 }
 
 /// Releases free memory again and again, also that in the cache of this thread. Workers empty their own caches.
@@ -62,6 +58,14 @@ async fn release_memory() {
         interval.tick().await;
         allocator::release();
     }
+}
+
+/// Lets the threads that still work finish their requests, until the watchdog ends the process.
+async fn drain_until_the_end(plane: &ShardPlane, grace: Duration) {
+    // Load balancers need some time to learn that this shard is withdrawn.
+    tokio::time::sleep(grace / 2).await;
+    plane.data.drain(grace).await;
+    std::future::pending::<()>().await;
 }
 
 async fn run(config: Config) -> anyhow::Result<()> {
@@ -189,6 +193,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         _ = terminate.recv() => {}
         // Never completes. Releases the memory that this thread used to load the table from disk.
         () = release_memory() => {}
+        stuck = api_progress::stuck() => drain_until_the_end(&plane, stuck.kind.grace()).await,
         ended = control => {
             // A bug. Without this task, the shard would continue to serve an outdated table, and no error would show it.
             anyhow::bail!("the delta stream's task ended: {ended:?}");

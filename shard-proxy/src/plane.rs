@@ -116,6 +116,8 @@ impl Plane for ShardPlane {
     async fn activate(&self, prepared: Vec<PreparedGateway>) {
         self.data.activate_all(prepared).await;
         self.activated_at.set_now();
+        // The acknowledgement follows, and speaks for all workers.
+        api_progress::workers_on_time().await;
     }
 
     async fn remove(&self, gateway: &GatewayKey) {
@@ -153,6 +155,10 @@ impl Plane for ShardPlane {
             () = self.data.waking() => {}
             () = self.report_now.notified() => {}
         }
+    }
+
+    async fn stuck(&self) -> String {
+        api_progress::stuck().await.thread.clone()
     }
 
     fn load(&self) -> (u64, u64, u64) {

@@ -74,6 +74,13 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         summary: "Shards that serve old routes because they do not answer: {{ $value }}",
     },
     Alert {
+        name: "ShardwayShardStuck",
+        severity: "warning",
+        pending: "0s",
+        query: "sum(increase(shardway_distribute_stuck_shards_total[15m])) > 0",
+        summary: "A shard has ended because one of its threads was stuck",
+    },
+    Alert {
         name: "ShardwayPoolSaturated",
         severity: "warning",
         pending: "5m",

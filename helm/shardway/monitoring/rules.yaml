@@ -134,6 +134,13 @@ groups:
     annotations:
       summary: 'Shards that serve old routes because they do not answer: {{ $value }}'
       runbook_url: runbooks/ShardwayShardFenced.md
+  - alert: ShardwayShardStuck
+    expr: 'sum(increase(shardway_distribute_stuck_shards_total[15m])) > 0'
+    for: 0s
+    labels: {severity: warning}
+    annotations:
+      summary: 'A shard has ended because one of its threads was stuck'
+      runbook_url: runbooks/ShardwayShardStuck.md
   - alert: ShardwayPoolSaturated
     expr: 'max(shardway_pool_busiest_shard_ratio) > 0.9'
     for: 5m

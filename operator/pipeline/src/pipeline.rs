@@ -240,6 +240,7 @@ impl Pipeline {
                     }
                 }
             }
+            api_progress::beat();
         }
     }
 

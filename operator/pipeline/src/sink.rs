@@ -42,9 +42,8 @@ impl Sink {
         match self {
             Self::Folder(folder) => {
                 let folder = folder.clone();
-                let errors = tokio::task::spawn_blocking(move || folder.write(changes))
-                    .await
-                    .unwrap_or_default();
+                let write = move || api_progress::job("statuses", || folder.write(changes));
+                let errors = tokio::task::spawn_blocking(write).await.unwrap_or_default();
                 if let Some(error) = errors.first() {
                     let more = errors.len() - 1;
                     tracing::error!(error = %Chain(error), more, "status not written to disk; the admin endpoint has it");

@@ -19,7 +19,9 @@ const SILENT_AFTER: Duration = Duration::from_secs(3);
 impl AdminApi {
     pub(super) fn alive(&self) -> Reply {
         let waited = self.node.since_last_round();
-        if self.node.has_stopped() {
+        if let Some(stuck) = api_progress::verdict() {
+            Reply::text(StatusCode::SERVICE_UNAVAILABLE, format!("{stuck}\n"))
+        } else if self.node.has_stopped() {
             Reply::text(StatusCode::SERVICE_UNAVAILABLE, "the raft log has failed\n")
         } else if waited > HANGS_AFTER {
             Reply::text(
@@ -35,6 +37,9 @@ impl AdminApi {
     }
 
     pub(super) fn ready(&self) -> Reply {
+        if let Some(stuck) = api_progress::verdict() {
+            return Reply::text(StatusCode::SERVICE_UNAVAILABLE, format!("{stuck}\n"));
+        }
         // A follower serves shards too. Without a leader, this replica may be cut off from the others.
         if self.node.leadership().borrow().leader.is_none() {
             return Reply::text(StatusCode::SERVICE_UNAVAILABLE, "no leader\n");
@@ -79,10 +84,11 @@ impl AdminApi {
         let missing = shards.filter(|shard| shard["connected"] == false || shard["silent"] == true);
         missing
             .map(|shard| {
-                format!(
-                    "shard-{} does not report; if it runs, it serves old routes",
-                    shard["shard"]
-                )
+                let number = &shard["shard"];
+                match shard["stuckThread"].as_str() {
+                    Some(thread) => format!("shard-{number} does not report: its thread {thread} is stuck, and it has not restarted yet"),
+                    None => format!("shard-{number} does not report; if it runs, it serves old routes"),
+                }
             })
             .collect()
     }

@@ -21,7 +21,7 @@ use api::Backoff;
 use api_telemetry::Chain;
 use api_wire::MESSAGE_BYTES_MAX;
 use api_wire::delivery::delivery_client::DeliveryClient;
-use api_wire::delivery::{self, FromShard, ToShard, to_shard};
+use api_wire::delivery::{self, FromShard, ToShard, from_shard, to_shard};
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
@@ -108,7 +108,7 @@ pub trait Network: std::fmt::Debug + Send + Sync {
 type Messages = BoxStream<'static, Result<ToShard, tonic::Status>>;
 
 /// Receives deltas from the operators. Never returns. Updates `status` after each message, and `connected` when a stream opens
-/// or ends.
+/// or ends. When a thread is stuck, it reports that, and then neither answers nor connects again.
 pub async fn run<P: Plane>(
     config: ClientConfig,
     shard: Shard<P>,
@@ -117,10 +117,12 @@ pub async fn run<P: Plane>(
     status: watch::Sender<ShardStatus>,
     connected: watch::Sender<bool>,
 ) {
+    let (answers, open_stream) = watch::channel(None);
     let client = Client {
         shard,
         writer,
-        plane,
+        plane: Arc::clone(&plane),
+        answers,
         status,
         lost: VecDeque::new(),
         synced: false,
@@ -131,7 +133,23 @@ pub async fn run<P: Plane>(
         let renewals = Arc::clone(certificates).run(config.operators.clone(), config.shard);
         api_telemetry::task::spawn("certificate", renewals);
     }
-    reconnect(config, client, connected, STATE_TIMEOUT).await;
+    // It can wait for the stuck thread. It is not dropped, because that would close the stream.
+    let mut streams = Box::pin(reconnect(config, client, connected, STATE_TIMEOUT));
+    let thread = tokio::select! {
+        biased;
+        thread = plane.stuck() => thread,
+        () = &mut streams => return,
+    };
+    let answers = open_stream
+        .borrow()
+        .as_ref()
+        .and_then(mpsc::WeakSender::upgrade);
+    if let Some(answers) = answers {
+        let message = Some(from_shard::Message::Stuck(delivery::Stuck { thread }));
+        // Without this report, the operator notices the silence.
+        let _ = answers.send(FromShard { message }).await;
+    }
+    std::future::pending::<()>().await;
 }
 
 /// Opens one stream after another, forever.
@@ -213,6 +231,8 @@ struct Client<P: Plane> {
     shard: Shard<P>,
     writer: Option<Writer>,
     plane: Arc<P>,
+    /// The queue of the newest stream.
+    answers: watch::Sender<Option<mpsc::WeakSender<FromShard>>>,
     status: watch::Sender<ShardStatus>,
     /// Gateways, and (`None`) the facts, that the copy on disk lacks and that were not requested yet.
     lost: VecDeque<Option<api::GatewayKey>>,
@@ -267,6 +287,7 @@ impl<P: Plane> Client<P> {
             // The client owns the connection.
             messages.inspect(move |_| _ = &client).boxed()
         };
+        self.answers.send_replace(Some(answers.downgrade()));
         connected.send_replace(true);
         tracing::info!(%operator, "delta stream open");
         let mut load = tokio::time::interval(LOAD_EVERY);
@@ -324,6 +345,7 @@ impl<P: Plane> Client<P> {
     ) -> Result<(), StreamError> {
         let mut processed = 0;
         while let Some(message) = backlog.pop_front() {
+            api_progress::beat();
             processed += 1;
             if let Some(busy) = Shard::<P>::busy(&message, false) {
                 send(answers, [busy]).await?;

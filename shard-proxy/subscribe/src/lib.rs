@@ -93,6 +93,10 @@ pub trait Plane: Send + Sync + 'static {
     fn usage(&self) -> ShardUsage;
     /// Waits until a request begins to wait for a backend at zero. Must be cancel safe.
     fn waking(&self) -> impl Future<Output = ()> + Send;
+    /// Waits until a thread of the shard is stuck, and returns its name.
+    fn stuck(&self) -> impl Future<Output = String> + Send {
+        std::future::pending()
+    }
     /// Sets or removes the limits of a tenant.
     fn set_tenant(&self, tenant: &TenantId, fact: Option<&TenantFact>);
     /// Sets or removes the tenant of a namespace on the Gateway of another tenant.

@@ -23,6 +23,7 @@ use crate::otlp::logs::LogExporter;
 use crate::otlp::settings::{Settings, Signal, Variables};
 use crate::otlp::{self, Collector, FLUSH_MAX};
 use crate::process::Process;
+use crate::watchdog::WatchdogMetrics;
 
 /// Telemetry could not be set up.
 #[derive(Debug, thiserror::Error)]
@@ -74,13 +75,8 @@ pub fn init(service: &str, instance: &str, format: LogFormat) -> Result<Telemetr
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let mut variables = Variables::new(values);
     let settings = Signal::ALL.map(|signal| variables.settings(signal));
-    let runtime = settings.iter().any(Option::is_some).then(|| {
-        tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .thread_name("telemetry")
-            .enable_all()
-            .build()
-    });
+    let exports = settings.iter().any(Option::is_some);
+    let runtime = exports.then(|| api_progress::runtime(Some("telemetry")));
     let mut guard = TelemetryGuard {
         process: Arc::new(Process::new(service)),
         runtime: runtime.transpose()?,
@@ -213,7 +209,7 @@ impl TelemetryGuard {
         }
     }
 
-    /// Metrics of the process, of lost log lines and of failed exports.
+    /// Metrics of the process and its threads, of lost log lines and of failed exports.
     pub fn metrics(&self) -> Vec<Arc<dyn Source>> {
         let collectors = self
             .metrics
@@ -222,6 +218,7 @@ impl TelemetryGuard {
             .map(|collector| Arc::clone(collector) as _);
         collectors
             .chain([Arc::clone(&self.process) as _, Arc::clone(&self.log) as _])
+            .chain([Arc::new(WatchdogMetrics) as _])
             .collect()
     }
 }

@@ -32,9 +32,11 @@ mod process;
 pub mod prometheus;
 pub mod task;
 pub mod trace;
+mod watchdog;
 
 pub use error::Chain;
 pub use init::{InitError, TelemetryGuard, init};
 pub use listen::listen;
 pub use log_format::LogFormat;
 pub use open_files::raise_open_files_limit;
+pub use watchdog::start_watchdog;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use api_progress::{BEAT_INTERVAL, Kind};
 use parking_lot::{Condvar, Mutex};
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
@@ -45,8 +46,9 @@ impl LogQueue {
     pub(crate) fn start() -> io::Result<Arc<Self>> {
         let queue = Arc::new(Self::default());
         let writer = Arc::clone(&queue);
-        let thread = std::thread::Builder::new().name("log".into());
-        thread.spawn(move || writer.write_lines(io::stderr()))?;
+        api_progress::spawn("log", Kind::Helper, move || {
+            writer.write_lines(io::stderr());
+        })?;
         Ok(queue)
     }
 
@@ -71,14 +73,16 @@ impl LogQueue {
             let mut state = self.state.lock();
             state.written += written;
             self.changed.notify_all();
-            self.changed
-                .wait_while(&mut state, |state| state.lines.is_empty());
+            while state.lines.is_empty() {
+                api_progress::beat();
+                self.changed.wait_for(&mut state, BEAT_INTERVAL);
+            }
             // Further lines follow without a wake-up of this thread, and are written together.
             self.changed.wait_for(&mut state, GATHER);
             std::mem::swap(&mut state.lines, &mut lines);
             drop(state);
             // On a full disk, the lines are lost.
-            let _ = output.write_all(&lines);
+            let _ = api_progress::waiting(|| output.write_all(&lines));
             written = lines.len() as u64;
             lines.clear();
             lines.shrink_to(KEPT_BYTES_MAX);

@@ -100,6 +100,10 @@ metrics! {
         "Resident memory of the process.";
     PROCESS_START = "process_start_time_seconds", "process.start.time", "s",
         "Unix time of the start of the process.";
+    THREADS_LATE = "shardway_threads_late", "shardway.threads.late", "{thread}",
+        "Threads that have shown no progress for 1.5 s. They can be slow or stuck.";
+    WATCHDOG_PEAK = "shardway_watchdog_peak_ratio", "shardway.watchdog.peak", "1",
+        "The largest part of a limit of the watchdog that a thread has reached since the start, by kind: traffic, helper, control. At 1, the process ends.";
     TELEMETRY_DROPPED = "shardway_telemetry_dropped", "shardway.telemetry.dropped", "{item}",
         "Data points and access log records that the collector did not get, by signal: metrics, logs.";
     TELEMETRY_RETRIES = "shardway_telemetry_retries", "shardway.telemetry.retries", "{export}",
@@ -272,6 +276,8 @@ metrics! {
         "Gateways with a committed revision that is not activated yet.";
     SHARDS_FENCED = "shardway_distribute_fenced", "shardway.distribute.fenced", "{shard}",
         "Shards that a rollout did not wait for.";
+    SHARDS_STUCK = "shardway_distribute_stuck_shards", "shardway.distribute.stuck_shards", "{report}",
+        "Times that a shard has reported a stuck thread to this replica before it ended.";
     SHARD_CONNECTIONS = "shardway_shard_connections", "shardway.shard.connections", "{connection}",
         "Open client connections of each connected shard; reported by the leader.";
     SHARD_REQUESTS = "shardway_shard_requests_in_flight", "shardway.shard.requests.in_flight", "{request}",

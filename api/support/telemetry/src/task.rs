@@ -5,7 +5,8 @@ use std::future::Future;
 use tokio::task::JoinHandle;
 use tracing::Instrument;
 
-/// Spawns a task in its own span. If the task panics, an error with its name is logged.
+/// Spawns a task in its own span. If the task panics, an error with its name is logged. The
+/// watchdog names it too, if it blocks its thread.
 ///
 /// Cancel safety: the task continues when the handle is dropped. `abort` on the handle cancels `future` with a short delay, when
 /// the supervising task wakes up.
@@ -16,7 +17,7 @@ where
 {
     let span = tracing::info_span!("task", task = name);
     #[allow(clippy::disallowed_methods)] // all other code spawns tasks with this function
-    let inner = tokio::spawn(future.instrument(span));
+    let inner = tokio::spawn(api_progress::named(name, future.instrument(span)));
     let abort = inner.abort_handle();
     #[allow(clippy::disallowed_methods)]
     tokio::spawn(async move {

@@ -107,9 +107,9 @@ fn start_on<S: StateMachine + Sync>(
     outbox: Box<dyn Outbox>,
 ) -> Result<Node<S::Output>, StartError> {
     let (node, driver, guard) = open(config, disk, state, observer, outbox)?;
-    let thread = std::thread::Builder::new()
-        .name("raft".into())
-        .spawn(move || driver.run(&guard.queues, &guard.published));
+    let thread = api_progress::spawn("raft", api_progress::Kind::Control, move || {
+        driver.run(&guard.queues, &guard.published);
+    });
     *node.thread.lock() = Some(thread.map_err(StartError::Thread)?);
     Ok(node)
 }

@@ -26,6 +26,8 @@ pub enum Event {
     Connected(ShardId),
     /// A shard's stream is closed.
     Disconnected(ShardId),
+    /// A shard's stream is closed, because the thread with this name is stuck.
+    Stuck(ShardId, String),
     /// A shard has built the table of a revision and bound its sockets.
     Prepared(ShardId, GatewayKey, Revision),
     /// A shard serves a revision.

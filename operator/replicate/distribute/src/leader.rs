@@ -174,6 +174,7 @@ impl Leader {
                 Vec::new()
             }
             Event::Disconnected(shard) => self.rollout.disconnected(shard, now),
+            Event::Stuck(shard, _) => self.rollout.stuck(shard, now),
             Event::Prepared(shard, gateway, revision) => {
                 self.rollout.prepared(shard, &gateway, revision, now)
             }

@@ -16,6 +16,7 @@ pub(crate) struct Metrics {
     pub(crate) waiting: AtomicU64,
     pub(crate) fenced: AtomicU64,
     pub(crate) withdrawn: AtomicU64,
+    pub(crate) stuck: AtomicU64,
     pub(crate) lagging: AtomicU64,
     pub(crate) left_to_others: AtomicU64,
     pub(crate) repaired: AtomicU64,
@@ -33,6 +34,7 @@ impl Source for Metrics {
         sink.gauge(names::ROLLOUTS_WAITING, &[], now(&self.waiting) as f64);
         sink.gauge(names::SHARDS_FENCED, &[], now(&self.fenced) as f64);
         sink.gauge(names::SHARDS_WITHDRAWN, &[], now(&self.withdrawn) as f64);
+        sink.counter(names::SHARDS_STUCK, &[], now(&self.stuck));
         sink.counter(names::STREAMS_LAGGING, &[], now(&self.lagging));
         let left = now(&self.left_to_others);
         sink.counter(names::STREAMS_BEHIND, &[], left);

@@ -56,7 +56,7 @@ impl Relay {
                 self.loads.insert(shard, load);
                 return true;
             }
-            Event::Disconnected(shard) => {
+            Event::Disconnected(shard) | Event::Stuck(shard, _) => {
                 self.loads.remove(&shard);
             }
             _ => {}

@@ -56,6 +56,12 @@ impl ReplicaReports {
                 *shard
             }
             Event::Disconnected(shard) => return self.disconnected(replica, *shard),
+            Event::Stuck(shard, _) => {
+                let events = self.disconnected(replica, *shard);
+                // Another connection of the shard can be that of a new process.
+                let is_gone = events == [Event::Disconnected(*shard)];
+                return if is_gone { vec![event] } else { events };
+            }
             Event::Prepared(shard, gateway, revision) => {
                 self.update(replica, *shard, gateway, |report| {
                     report.prepared = report.prepared.max(*revision);

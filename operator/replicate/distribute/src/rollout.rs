@@ -211,6 +211,7 @@ impl Rollout {
     pub fn connected(&mut self, shard: ShardId, now: Duration) {
         self.live.insert(shard);
         self.endpoints.heard_at.remove(&shard);
+        self.endpoints.stuck.remove(&shard);
         self.seen.insert(shard);
         self.fenced.remove(&shard);
         let deadline = now + self.deadline;

@@ -24,7 +24,10 @@ pub struct ShardView {
     /// Its newest load report.
     #[serde(flatten)]
     pub load: ShardLoad,
-    /// When that report arrived.
+    /// The thread that has ended its last stream, until it connects again.
+    #[serde(rename = "stuckThread", skip_serializing_if = "Option::is_none")]
+    pub stuck_thread: Option<String>,
+    /// When its newest report arrived.
     #[serde(skip)]
     pub reported_at: Option<Instant>,
     /// When it has last reported that it stops as planned.
@@ -56,7 +59,7 @@ impl ShardViews {
     pub(crate) fn update(&self, event: &Event, gateways: impl FnOnce(ShardId) -> usize) {
         let (shard, connected, load) = match event {
             Event::Connected(shard) => (*shard, true, None),
-            Event::Disconnected(shard) => (*shard, false, None),
+            Event::Disconnected(shard) | Event::Stuck(shard, _) => (*shard, false, None),
             Event::Load(shard, load) => (*shard, true, Some(load)),
             _ => return,
         };
@@ -66,10 +69,15 @@ impl ShardViews {
             connected,
             gateways: 0,
             load: ShardLoad::default(),
+            stuck_thread: None,
             reported_at: None,
             stopping_at: None,
         });
         view.connected = connected;
+        view.stuck_thread = match event {
+            Event::Stuck(_, thread) => Some(thread.clone()),
+            _ => None,
+        };
         view.gateways = gateways(shard);
         if let Some(load) = load {
             view.load = load.clone();

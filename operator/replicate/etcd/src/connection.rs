@@ -99,7 +99,9 @@ impl Connection {
             self.client = Some(client);
             Ok(response)
         };
-        let result = runtime.block_on(async { tokio::time::timeout(timeout, call).await });
+        let result = runtime.block_on(api_progress::watched(async {
+            tokio::time::timeout(timeout, call).await
+        }));
         let result = result.unwrap_or_else(|_| {
             Err(EtcdError::Unavailable(format!(
                 "no response within {timeout:?}"

@@ -99,6 +99,7 @@ impl<S: StateMachine> Driver<S> {
     pub(crate) fn run(mut self, requests: &Receiver<Request<S::Output>>) {
         let mut poll_at = Instant::now();
         loop {
+            api_progress::beat();
             self.published.view.write().round_at = Some(Instant::now());
             if Instant::now() >= poll_at {
                 let result = self.poll();

@@ -57,12 +57,10 @@ pub fn start<S: StateMachine>(
     )?;
     let (requests, receiver) = sync_channel(REQUESTS_MAX);
     let guard = StopGuard(Arc::clone(&published));
-    let thread = std::thread::Builder::new()
-        .name("etcd".into())
-        .spawn(move || {
-            let _guard = guard;
-            driver.run(&receiver);
-        });
+    let thread = api_progress::spawn("etcd", api_progress::Kind::Control, move || {
+        let _guard = guard;
+        driver.run(&receiver);
+    });
     let thread =
         thread.map_err(|error| EtcdError::Unavailable(format!("start the thread: {error}")))?;
     Ok(EtcdLog {

@@ -10,6 +10,7 @@ mod neighbour;
 mod processes;
 mod programs;
 pub mod store;
+mod threads;
 mod volume;
 
 use std::fs;
@@ -25,6 +26,7 @@ pub use neighbour::Neighbour;
 use processes::processes;
 pub use processes::{allocated_mib, rss_mib};
 pub use programs::{Programs, bin, example};
+pub use threads::{CpuLimit, stop_thread};
 pub use volume::{Frozen, SmallVolume};
 
 /// Timeout of one response.

@@ -8,4 +8,5 @@ mod leaders;
 mod link;
 mod shards;
 mod statuses;
+mod stuck;
 mod usage;

@@ -28,6 +28,7 @@ mod rollout;
 mod slo;
 mod state;
 mod streams;
+mod stuck;
 mod tenants;
 mod traffic;
 mod up;

@@ -260,6 +260,31 @@ fn a_good_staged_change_reaches_one_shard_and_then_all() {
 }
 
 #[test]
+fn a_stuck_canary_does_not_pass_its_stage() {
+    let site = Site::staged();
+    let before = site.revision();
+    site.write(&route("shop/a", V2));
+    let stage = || {
+        let stage = site.json("rollout")["stages"][0].clone();
+        (stage["revision"].as_u64() > Some(before)).then_some(stage)
+    };
+    let canary = wait_for("the stage", stage)["shards"][0].clone();
+    wait_for("its third second", || {
+        let message = stage()?["message"].as_str()?.to_owned();
+        let seconds = message.strip_prefix("after ")?.split(' ').next()?;
+        (seconds.parse::<u32>().ok()? >= 3).then_some(())
+    });
+    let canary = site.up.children(&format!("--id {canary}"))[0];
+    if perf_e2e::stop_thread(canary, "traffic-0").is_none() {
+        return;
+    }
+    let ended = wait_for("its end", || {
+        stage().filter(|stage| stage["state"] != "running")
+    });
+    assert_eq!(ended["state"], "reverted", "{ended}");
+}
+
+#[test]
 fn a_rollback_pins_one_tenant_across_a_restart_until_its_release() {
     let site = Site::start("Direct", &three_routes(V1), "");
     let good = site.revision();

@@ -11,3 +11,4 @@ mod plot;
 mod purity;
 mod rooms;
 mod source;
+mod threads;

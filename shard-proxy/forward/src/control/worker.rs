@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::GatewayKey;
+use api_progress::{BEAT_INTERVAL, Kind};
 use tokio::net::UdpSocket;
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::{mpsc, oneshot};
@@ -21,6 +22,9 @@ use crate::downstream::quic::{QuicPort, SocketGroup};
 use crate::state::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::state::memory::Release;
 use crate::upstream::HealthChecks;
+
+/// The sweep is also the beat of a worker.
+const SWEEP_INTERVAL: Duration = BEAT_INTERVAL;
 
 /// A bound socket that no worker serves yet.
 pub(crate) enum BoundSocket {
@@ -66,8 +70,7 @@ pub(crate) fn start(
 ) -> io::Result<()> {
     // A local runtime cannot leave the thread that builds it, so that thread reports the result.
     let (report, started) = std::sync::mpsc::sync_channel(1);
-    let thread = std::thread::Builder::new().name(format!("traffic-{index}"));
-    thread.spawn(move || {
+    api_progress::spawn(&format!("traffic-{index}"), Kind::Traffic, move || {
         // A `LocalSet` would be a second scheduler, which each wake-up passes.
         let mut builder = Builder::new_current_thread();
         match builder.enable_all().build_local(LocalOptions::default()) {
@@ -95,7 +98,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
     }
     let mut all = AllSockets::default();
     let mut quic_ports = QuicPorts::new();
-    let mut sweep = tokio::time::interval(Duration::from_secs(1));
+    let mut sweep = tokio::time::interval(SWEEP_INTERVAL);
     sweep.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut release = Release::new(worker.config.memory);
     let mut pressure = worker.pressure.clone();
@@ -150,6 +153,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
             },
             largest = pressure.step() => worker.open_connections.relieve(&worker, largest),
             _ = sweep.tick() => {
+                api_progress::beat();
                 worker.pools.sweep();
                 worker.identities.sweep();
                 worker.decisions.sweep();
@@ -225,7 +229,8 @@ impl Served {
 
     async fn stop(self, worker: &Rc<Worker>) {
         match self {
-            Self::Tcp(listening) => listening.stop(worker).await,
+            // This waits for all ready tasks, and no sweep happens meanwhile.
+            Self::Tcp(listening) => api_progress::watched(listening.stop(worker)).await,
             Self::Udp(datagrams) => datagrams.stop(),
             Self::Quic(port) => {
                 port.stop();

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
+use api_progress::{BEAT_INTERVAL, Kind};
 use tokio::sync::watch;
 
 use crate::base::config::MemoryLimit;
@@ -18,8 +19,6 @@ use crate::state::metrics::PlaneMetrics;
 const STEP: Duration = Duration::from_millis(100);
 /// Time between two measurements above half of the limit. Responses that clients do not read can add a gigabyte each second.
 const SHORT_STEP: Duration = Duration::from_millis(20);
-/// Without connections, the thread checks at this interval whether the workers have ended.
-const REST: Duration = Duration::from_secs(10);
 /// Part of the limit above which the use is high, percent. The rest is for growth within a step.
 const HIGH_PERCENT: u64 = 85;
 /// From this part of the limit, percent, the time for idle connections shrinks from [`IDLE_MAX`] to [`IDLE_MIN`] at [`HIGH_PERCENT`].
@@ -117,8 +116,9 @@ impl Pressure {
         let workers = load.workers.iter();
         let channels = workers.map(|_| watch::channel(Level::default()));
         let (senders, receivers): (Vec<_>, Vec<_>) = channels.unzip();
-        let thread = std::thread::Builder::new().name("memory".into());
-        let started = limit.map(|limit| thread.spawn(move || run(limit, &load, &senders)));
+        let started = limit.map(|limit| {
+            api_progress::spawn("memory", Kind::Helper, move || run(limit, &load, &senders))
+        });
         let guard = started.transpose()?.map(|guard| guard.thread().clone());
         let of_worker = |level| Self {
             level,
@@ -174,9 +174,13 @@ fn run(limit: MemoryLimit, load: &PlaneMetrics, workers: &[watch::Sender<Level>]
     };
     let mut released_at: Option<Instant> = None;
     while !workers.iter().all(watch::Sender::is_closed) {
+        api_progress::beat();
         // Without a connection, the guard could end nothing, and measuring would be most of the work of an idle shard.
         if level.idle_max.is_none() && load.load().connections == 0 {
-            std::thread::park_timeout(REST);
+            std::thread::park_timeout(BEAT_INTERVAL);
+            if load.load().connections == 0 {
+                continue;
+            }
         }
         let mut usage = Usage::measure(limit, load);
         // The allocator keeps free pages for some seconds. No connection must end because of them.

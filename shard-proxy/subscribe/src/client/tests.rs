@@ -85,6 +85,7 @@ fn start(
         tls: None,
     };
     let client = Client {
+        answers: watch::Sender::default(),
         shard,
         writer: None,
         plane,

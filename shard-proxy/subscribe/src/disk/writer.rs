@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use api::GatewayKey;
+use api_progress::{BEAT_INTERVAL, Kind, waiting};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::{Chain, names};
 use parking_lot::{Condvar, Mutex};
@@ -68,9 +69,7 @@ impl Disk {
             retry,
             shared: Arc::clone(&shared),
         };
-        std::thread::Builder::new()
-            .name("disk".into())
-            .spawn(move || thread.run())?;
+        api_progress::spawn("disk", Kind::Helper, move || thread.run())?;
         Ok(Writer { shared })
     }
 }
@@ -165,7 +164,8 @@ impl Thread {
         let mut compactor = Compactor::new(database.as_ref());
         loop {
             let (pending, closing) = self.shared.next(failing.then_some(self.retry));
-            let written = match &database {
+            // The shard serves without its disk, however long that hangs.
+            let written = waiting(|| match &database {
                 Some(database) => file::write(database, &pending, &key),
                 None => {
                     reopen(&path, &opener, &key, is_outdated, &self.shared).and_then(|opened| {
@@ -173,7 +173,7 @@ impl Thread {
                         file::write(database.insert(opened), &pending, &key)
                     })
                 }
-            };
+            });
             let result = match written {
                 Ok(lost) => {
                     if failing {
@@ -183,7 +183,9 @@ impl Thread {
                     self.shared.written(lost);
                     // The end of the process has a time limit.
                     match &mut database {
-                        Some(database) if !closing => compactor.compact_if_sparse(database),
+                        Some(database) if !closing => {
+                            waiting(|| compactor.compact_if_sparse(database))
+                        }
                         _ => Ok(()),
                     }
                 }
@@ -200,7 +202,7 @@ impl Thread {
                 }
                 failing = true;
                 close(database.take());
-                if let Err(error) = set_aside(&path, &failure) {
+                if let Err(error) = waiting(|| set_aside(&path, &failure)) {
                     tracing::debug!(%error, "the damaged table file cannot be renamed");
                 }
             }
@@ -232,7 +234,9 @@ fn reopen(
 
 /// Closes a database. This can panic if the database has failed.
 fn close(database: Option<Database>) {
-    let closed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(move || drop(database)));
+    let closed = std::panic::catch_unwind(std::panic::AssertUnwindSafe(move || {
+        waiting(|| drop(database));
+    }));
     if closed.is_err() {
         tracing::debug!("the table file cannot be closed");
     }
@@ -243,9 +247,10 @@ impl Shared {
     /// is pending. Returns the changes to write, and whether the process ends.
     fn next(&self, retry: Option<Duration>) -> (PendingChanges, bool) {
         let mut state = self.state.lock();
-        let idle =
-            |state: &mut State| state.pending.is_empty() && !state.closing && retry.is_none();
-        self.wake.wait_while(&mut state, idle);
+        while state.pending.is_empty() && !state.closing && retry.is_none() {
+            api_progress::beat();
+            self.wake.wait_for(&mut state, BEAT_INTERVAL);
+        }
         let open = |state: &mut State| !state.closing;
         let delay = retry.unwrap_or(WRITE_DELAY);
         self.wake.wait_while_for(&mut state, open, delay);

@@ -252,6 +252,7 @@ pub(crate) fn text(answer: &FromShard) -> String {
         }
         from_shard::Message::Hello(_) => "hello".into(),
         from_shard::Message::Load(_) => "load".into(),
+        from_shard::Message::Stuck(_) => "stuck".into(),
     }
 }
 

@@ -177,7 +177,9 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         published: &Published,
     ) -> Result<(), StoreError> {
         let mut next_tick = Instant::now() + self.config.tick;
-        while !self.round(queues.take(next_tick), &mut next_tick, published)? {}
+        while !self.round(queues.take(next_tick), &mut next_tick, published)? {
+            api_progress::beat();
+        }
         Ok(())
     }
 

@@ -7,6 +7,8 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_progress::waiting;
+
 use rustix::fs::FlockOperation;
 
 /// A folder of files, without subfolders.
@@ -108,6 +110,7 @@ impl RealDisk {
     }
 }
 
+// A restart does not help against a volume that hangs, so these waits have no limit.
 impl Disk for RealDisk {
     fn list(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
@@ -120,7 +123,7 @@ impl Disk for RealDisk {
     }
 
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        std::fs::read(self.folder.join(name))
+        waiting(|| std::fs::read(self.folder.join(name)))
     }
 
     fn create(&mut self, name: &str, zeros: u64) -> io::Result<()> {
@@ -136,7 +139,7 @@ impl Disk for RealDisk {
         let mut left = zeros;
         while left > 0 {
             let part = usize::try_from(left).unwrap_or(usize::MAX).min(block.len());
-            file.write_all(&block[..part])?;
+            waiting(|| file.write_all(&block[..part]))?;
             left -= part as u64;
         }
         self.open.insert(name.to_owned(), file);
@@ -144,15 +147,15 @@ impl Disk for RealDisk {
     }
 
     fn write_at(&mut self, name: &str, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        self.file(name)?.write_all_at(bytes, offset)
+        waiting(|| self.file(name)?.write_all_at(bytes, offset))
     }
 
     fn sync(&mut self, name: &str) -> io::Result<()> {
-        self.file(name)?.sync_data()
+        waiting(|| self.file(name)?.sync_data())
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        std::fs::rename(self.folder.join(from), self.folder.join(to))?;
+        waiting(|| std::fs::rename(self.folder.join(from), self.folder.join(to)))?;
         self.open.remove(to);
         // Another thread may remove the file, and an open one would keep its space.
         self.open.remove(from);
@@ -161,11 +164,11 @@ impl Disk for RealDisk {
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
         self.open.remove(name);
-        std::fs::remove_file(self.folder.join(name))
+        waiting(|| std::fs::remove_file(self.folder.join(name)))
     }
 
     fn sync_folder(&mut self) -> io::Result<()> {
-        File::open(&self.folder)?.sync_all()
+        waiting(|| File::open(&self.folder)?.sync_all())
     }
 
     fn hold_open(&self, name: &str) -> Option<File> {

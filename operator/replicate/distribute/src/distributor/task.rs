@@ -113,6 +113,7 @@ impl Task {
             self.local_events(events).await;
             let streams = self.streams.len() as u64;
             self.metrics.streams.store(streams, Ordering::Relaxed);
+            api_progress::beat();
         }
     }
 

@@ -6,6 +6,7 @@
 //! | has not, for example because it has no stream | unconfirmed: the slices keep it if they have it |
 //! | has been unconfirmed for [`WITHDRAW_AFTER`] | withdrawn, within the limits of fencing |
 //! | has sent no load report for that time | the same: the stream of a lost node stays open for 20 s |
+//! | has reported a stuck thread | the same, at once |
 //!
 //! A shard without a stream is withdrawn even if no route changes, because it misses the endpoints of backends. If many shards are
 //! silent, the fault is probably in the control plane, and the other shards could not take their load. The exception is a whole zone
@@ -18,8 +19,8 @@ use std::time::Duration;
 
 use api::{GatewayKey, ShardId};
 
-use super::Rollout;
 use super::fence::pool_limit;
+use super::{Effect, Rollout};
 use crate::event::{Confirmations, RolloutReport};
 
 /// Longer than a shard needs to find another replica.
@@ -39,6 +40,8 @@ pub(super) struct Endpoints {
     zones: BTreeMap<ShardId, String>,
     /// The last load report on each open stream.
     pub(super) heard_at: BTreeMap<ShardId, Duration>,
+    /// When shards have reported a stuck thread. An entry ends when the usual rule applies.
+    pub(super) stuck: BTreeMap<ShardId, Duration>,
     /// Shards whose reports are overdue, with the time of the last one. Empty if they are too many to withdraw.
     silent: BTreeMap<ShardId, Duration>,
     /// All shards whose reports are overdue, however many they are.
@@ -84,11 +87,23 @@ impl Rollout {
         }
     }
 
+    /// A shard has ended its stream because a thread is stuck. It will not find another replica, so
+    /// nothing is gained by waiting for [`WITHDRAW_AFTER`].
+    pub fn stuck(&mut self, shard: ShardId, now: Duration) -> Vec<Effect> {
+        let effects = self.disconnected(shard, now);
+        self.endpoints.stuck.insert(shard, now);
+        self.endpoints.checked_at = now.saturating_sub(CHECK_INTERVAL);
+        effects
+    }
+
     /// Reports the changes since the last call. Cost: O(changed Gateways); once a second, O(Gateways with unconfirmed shards).
     pub fn endpoint_reports(&mut self, now: Duration) -> Vec<RolloutReport> {
         let endpoints = &mut self.endpoints;
         if now >= endpoints.checked_at + CHECK_INTERVAL {
             endpoints.checked_at = now;
+            endpoints
+                .stuck
+                .retain(|_, at| now < *at + 2 * WITHDRAW_AFTER);
             endpoints
                 .changed
                 .extend(endpoints.unconfirmed_since.keys().cloned());
@@ -102,6 +117,7 @@ impl Rollout {
                 .values()
                 .flat_map(|since| overdue(since, now))
                 .chain(silent)
+                .chain(endpoints.stuck.keys().copied())
                 .collect();
             let limit = pool_limit(self.live.union(&overdue).count());
             // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
@@ -176,7 +192,11 @@ impl Rollout {
             })
             .collect();
         let has_enough = since.len() <= progress.endpoint_shards.len() / 2;
-        let withdrawn: Vec<ShardId> = overdue(&since, now)
+        let stuck = since.keys().copied();
+        let stuck = stuck.filter(|shard| self.endpoints.stuck.contains_key(shard));
+        let due: BTreeSet<ShardId> = overdue(&since, now).chain(stuck).collect();
+        let withdrawn: Vec<ShardId> = due
+            .into_iter()
             .filter(|shard| has_enough && self.endpoints.withdrawable.contains(shard))
             .collect();
         let endpoints = &self.endpoints;
@@ -187,6 +207,7 @@ impl Rollout {
             // The end of a silent stream does not begin a new wait.
             let was_unreachable = reported.is_some_and(|last| last.unreachable.contains(shard));
             endpoints.unheard.contains(shard)
+                || endpoints.stuck.contains_key(shard)
                 || (!self.live.contains(shard) && (is_overdue || was_unreachable))
         };
         let unreachable = progress.endpoint_shards.iter().copied();

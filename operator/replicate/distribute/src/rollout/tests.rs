@@ -671,6 +671,35 @@ fn a_shard_that_stops_reporting_loses_its_traffic_although_its_stream_is_open() 
     }
 }
 
+#[test]
+fn a_stuck_shard_loses_its_traffic_at_once_within_the_limits_and_until_it_confirms() {
+    for (stuck, withdrawn) in [(1, 1), (2, 1), (3, 0)] {
+        let mut rollout = rollout(4);
+        commit(&mut rollout, 5, MS);
+        rollout.activated(&gateway(), Revision(5), false, MS);
+        for shard in 0..4 {
+            rollout.acknowledged(ShardId(shard), &gateway(), Revision(5), MS);
+        }
+        rollout.endpoint_reports(2000 * MS);
+        rollout.stuck(ShardId(0), 2001 * MS);
+        rollout.endpoint_reports(2001 * MS);
+        assert_eq!(rollout.withdrawn(), 1);
+        for shard in 1..stuck {
+            rollout.stuck(ShardId(shard), 2002 * MS);
+        }
+        for second in 3..30 {
+            rollout.endpoint_reports(second * 1000 * MS);
+            assert_eq!(rollout.withdrawn(), withdrawn, "{stuck} after {second} s");
+        }
+        for shard in (0..stuck).map(ShardId) {
+            rollout.connected(shard, 30_000 * MS);
+            rollout.acknowledged(shard, &gateway(), Revision(5), 30_000 * MS);
+        }
+        rollout.endpoint_reports(30_000 * MS);
+        assert_eq!(rollout.withdrawn(), 0);
+    }
+}
+
 /// Commits a revision of many Gateways on the shards 0 and 1. Shard 0 prepares those from `first_prepared` on; shard 1 is silent.
 fn with_a_silent_shard(gateways: usize, first_prepared: usize) -> Rollout {
     let mut rollout = rollout(2);

@@ -12,6 +12,9 @@ use api_wire::{WireError, gateway_key};
 use super::{Streams, messages};
 use crate::event::{Event, Refusal, ShardLoad};
 
+/// Characters of a thread's name that are kept. Linux has at most 15.
+const THREAD_NAME_MAX: usize = 32;
+
 impl Streams {
     /// Processes a message of a shard.
     pub(crate) fn message(
@@ -22,6 +25,7 @@ impl Streams {
     ) -> Vec<Event> {
         let event = match message.message {
             Some(from_shard::Message::Resync(request)) => return self.resync(shard, request, now),
+            Some(from_shard::Message::Stuck(report)) => return self.stuck(shard, &report),
             Some(from_shard::Message::Load(load)) => Ok(self.load(shard, &load)),
             Some(message) => event(shard, message),
             None => Ok(None),
@@ -33,6 +37,19 @@ impl Streams {
                 Vec::new()
             }
         }
+    }
+
+    /// Closes the stream, so that no earlier answer of the shard counts any more.
+    fn stuck(&mut self, shard: ShardId, report: &delivery::Stuck) -> Vec<Event> {
+        // The name appears in the terminals of users.
+        let printable = report.thread.chars().filter(|letter| !letter.is_control());
+        let thread: String = printable.take(THREAD_NAME_MAX).collect();
+        self.metrics.stuck.fetch_add(1, Ordering::Relaxed);
+        tracing::warn!(%shard, thread, "a thread of the shard is stuck; the shard ends");
+        let closed = self.disconnected(shard).into_iter();
+        closed
+            .map(|_| Event::Stuck(shard, thread.clone()))
+            .collect()
     }
 
     fn load(&mut self, shard: ShardId, load: &delivery::Load) -> Option<Event> {

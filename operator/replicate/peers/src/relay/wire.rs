@@ -18,14 +18,20 @@ pub(super) fn to_wire(sequence: u64, event: Event) -> RelayedEvent {
         gateway: Some(gateway.into()),
         revision: revision.0,
     };
+    // A leader of an earlier release ignores the name of the thread.
+    let disconnected = |shard: ShardId, stuck_thread| {
+        relayed_event::Event::Disconnected(peer::Disconnected {
+            shard: shard.0,
+            stuck_thread,
+        })
+    };
     let event = match event {
         Event::Restarted => relayed_event::Event::Restarted(peer::Restarted {}),
         Event::Connected(shard) => {
             relayed_event::Event::Connected(peer::Connected { shard: shard.0 })
         }
-        Event::Disconnected(shard) => {
-            relayed_event::Event::Disconnected(peer::Disconnected { shard: shard.0 })
-        }
+        Event::Disconnected(shard) => disconnected(shard, None),
+        Event::Stuck(shard, thread) => disconnected(shard, Some(thread)),
         Event::Prepared(shard, gateway, revision) => {
             relayed_event::Event::Prepared(served(shard, &gateway, revision))
         }
@@ -70,7 +76,10 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
     let event = match event {
         relayed_event::Event::Restarted(_) => Event::Restarted,
         relayed_event::Event::Connected(m) => Event::Connected(ShardId(m.shard)),
-        relayed_event::Event::Disconnected(m) => Event::Disconnected(ShardId(m.shard)),
+        relayed_event::Event::Disconnected(m) => match m.stuck_thread {
+            Some(thread) => Event::Stuck(ShardId(m.shard), thread),
+            None => Event::Disconnected(ShardId(m.shard)),
+        },
         relayed_event::Event::Prepared(m) => Event::Prepared(
             ShardId(m.shard),
             gateway_key(m.gateway).ok()?,
@@ -156,7 +165,7 @@ mod tests {
         let revision = (shard, gateway, any::<u64>().prop_map(Revision));
         let entry = prop::option::of(Just(GatewayEntryKey::Gateway));
         let refused = (entry, any::<bool>(), ".{0,99}");
-        (0..8u8, revision, any::<u32>(), refused).prop_map(|(kind, revision, ms, refused)| {
+        (0..9u8, revision, any::<u32>(), refused).prop_map(|(kind, revision, ms, refused)| {
             let (shard, gateway, revision) = revision;
             match kind {
                 0 => Event::Restarted,
@@ -178,6 +187,7 @@ mod tests {
                     };
                     Event::Load(shard, load)
                 }
+                7 => Event::Stuck(shard, refused.2),
                 _ => Event::Refused(Refusal {
                     shard,
                     gateway,

@@ -198,6 +198,16 @@ impl Group {
         }
     }
 
+    pub(crate) fn pid(&self, process: usize) -> u32 {
+        self.processes[process].as_ref().unwrap().id()
+    }
+
+    /// Waits until a process ends by itself, and returns its exit code.
+    pub(crate) fn wait_for_exit(&mut self, process: usize) -> Option<i32> {
+        let child = self.processes[process].as_mut().unwrap();
+        wait_for("the end of the process", || child.try_wait().unwrap()).code()
+    }
+
     /// Lets a shard reach only these replicas.
     pub(crate) fn connect(&self, shard: usize, replicas: &[usize]) {
         for (replica, link) in self.links[shard].iter().enumerate() {

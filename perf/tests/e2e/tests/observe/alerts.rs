@@ -67,6 +67,25 @@ fn one_shard_that_hangs() {
 
 #[test]
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
+fn one_worker_that_is_stuck() {
+    let up = Observed::start();
+    // An increase needs an earlier sample.
+    perf_e2e::wait_for("the counter", || {
+        up.has_data("shardway_distribute_stuck_shards_total")
+            .then_some(())
+    });
+    if perf_e2e::stop_thread(up.children(ONE_SHARD)[0], "traffic-0").is_none() {
+        return;
+    }
+    let diagnosis = up.fires("ShardwayShardStuck");
+    assert!(diagnosis.contains("traffic-0"), "{diagnosis}");
+    // The alert would last for 15 minutes.
+    up.signal("TERM", OPERATOR);
+    up.all_resolve();
+}
+
+#[test]
+#[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
 fn all_shards_hang() {
     let up = Observed::start();
     up.signal("STOP", SHARDS);

@@ -72,7 +72,7 @@ impl DataPlane {
                 gateway: gateway.clone(),
                 after: baseline.after,
                 serving: now.serving,
-                seconds: baseline.at.elapsed().as_secs(),
+                seconds: served_seconds(baseline.at),
                 all: Traffic::between(before.all, now.all),
                 routes,
             }
@@ -117,4 +117,15 @@ impl DataPlane {
             routes,
         }
     }
+}
+
+/// The time for which a stage has been served. The requests of a stuck thread are not counted, so
+/// its time must not count either.
+fn served_seconds(since: Instant) -> u64 {
+    /// These count at once, because the leader knows a restart by a time that decreases.
+    const FIRST_SECONDS: u64 = 3;
+    let confirmed = api_progress::confirmed_at().saturating_duration_since(since);
+    confirmed
+        .as_secs()
+        .max(since.elapsed().as_secs().min(FIRST_SECONDS))
 }

@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use api::TenantId;
+use api_progress::Kind;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -112,10 +113,7 @@ impl Passwords {
         }
         if !queue.is_running {
             let passwords = Arc::clone(self);
-            std::thread::Builder::new()
-                .name("passwords".into())
-                .spawn(move || passwords.run())
-                .ok()?;
+            api_progress::spawn("passwords", Kind::Helper, move || passwords.run()).ok()?;
             queue.is_running = true;
         }
         let (sender, result) = watch::channel(false);
@@ -146,7 +144,7 @@ impl Passwords {
             let debt = paid_at.map_or(Duration::ZERO, |at| {
                 at.saturating_duration_since(Instant::now())
             });
-            std::thread::sleep(debt.saturating_sub(BURST.div_f64(self.share)));
+            api_progress::sleep(debt.saturating_sub(BURST.div_f64(self.share)));
             let Some(check) = self.next() else { return };
             let begun = Instant::now();
             // Tenants supply the hashes. A panic of a library must not end the checks of all others.

@@ -4,9 +4,10 @@
 use std::cell::{Cell, OnceCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use api_progress::{BEAT_INTERVAL, Kind};
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::oneshot;
@@ -71,13 +72,19 @@ impl Offload {
 
 fn start_thread() -> SyncSender<Job> {
     let (sender, jobs) = sync_channel::<Job>(WAITING_MAX);
-    let thread = std::thread::Builder::new().name("handshakes".into());
-    let started = thread.spawn(move || {
+    let started = api_progress::spawn("handshakes", Kind::Helper, move || {
         // Only Linux has a priority for each thread; elsewhere, the call would lower the whole process.
         if cfg!(target_os = "linux") {
             let _ = rustix::process::setpriority_process(None, NICENESS);
         }
-        jobs.into_iter().for_each(|job| job());
+        loop {
+            api_progress::beat();
+            match jobs.recv_timeout(BEAT_INTERVAL) {
+                Ok(job) => job(),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
+        }
     });
     if let Err(error) = started {
         tracing::warn!(%error, "no thread for handshakes; they can delay other tenants");

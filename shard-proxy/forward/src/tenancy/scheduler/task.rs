@@ -109,20 +109,32 @@ impl<F: Future> Future for Scheduled<F> {
                     .take()
                     .as_ref()
                     .unwrap_or(queue)
-                    .count_cpu(begun.elapsed().min(POLL_MAX) * SAMPLE_EVERY);
+                    .count_cpu(poll_time(begun) * SAMPLE_EVERY);
             }
             (Timing::Turn(begun), Some(queue)) => {
                 PAYER
                     .take()
                     .as_ref()
                     .unwrap_or(queue)
-                    .charge(begun.elapsed().min(POLL_MAX));
+                    .charge(poll_time(begun));
                 *this.ticket = None;
             }
             _ => {}
         }
         polled
     }
+}
+
+/// The time that counts for a poll. The end of a long one is a beat, because the runtime looks at
+/// its timers only after dozens of polls.
+#[inline]
+fn poll_time(begun: Instant) -> Duration {
+    let elapsed = begun.elapsed();
+    if elapsed <= POLL_MAX {
+        return elapsed;
+    }
+    api_progress::beat();
+    POLL_MAX
 }
 
 /// Whether a poll is timed, and when it began.

@@ -10,6 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::ShardId;
+use api_progress::Kind;
 
 use super::buckets::Count;
 use super::datagram::{self, BYTES_MAX, COUNTS_MAX, Datagram, Head};
@@ -73,9 +74,7 @@ impl Limits {
             sequence: UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64,
         };
         let limits = Arc::downgrade(self);
-        std::thread::Builder::new()
-            .name("limits".into())
-            .spawn(move || exchange.run(&limits))?;
+        api_progress::spawn("limits", Kind::Helper, move || exchange.run(&limits))?;
         Ok(bound)
     }
 }
@@ -96,6 +95,7 @@ impl Exchange {
     fn run(mut self, limits: &Weak<Limits>) {
         let (mut greeted_at, mut swept_at) = (Instant::now(), Instant::now());
         while let Some(limits) = limits.upgrade() {
+            api_progress::beat();
             let is_idle = limits.by_key.load().is_empty();
             self.receive_until(
                 &limits,
