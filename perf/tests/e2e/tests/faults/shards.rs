@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hasher};
 
 use perf_e2e::wait_for;
+use serde_json::json;
 
 use super::group::Group;
 
@@ -70,6 +71,35 @@ fn statuses_and_slices_list_only_shards_that_acknowledged() {
     wait_for_status(&group, "httproutes", "app", "2/2 shards");
     wait_for_ready(&group, "steady", 2);
     wait_for_ready(&group, "new", 2);
+}
+
+#[test]
+fn a_policy_is_not_programmed_while_a_shard_lacks_it() {
+    let group = Group::start(Vec::new());
+    group.connect(1, &[]);
+    let target = json!({"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "name": "app"});
+    let spec = json!({"targetRefs": [target], "clientIPs": {"deny": ["192.0.2.0/24"]}});
+    let metadata = json!({"namespace": "steady", "name": "office"});
+    group.put(
+        "securitypolicies",
+        json!({"metadata": metadata, "spec": spec}),
+    );
+    wait_for_status(
+        &group,
+        "gateways",
+        "steady",
+        "shard-1 has not acknowledged it",
+    );
+    wait_for_ready(&group, "steady", 1);
+    wait_for_status(&group, "securitypolicies", "office", "Reconciling");
+
+    group.connect(1, &[0, 1, 2]);
+    wait_for_status(
+        &group,
+        "securitypolicies",
+        "office",
+        r#""reason":"Programmed""#,
+    );
 }
 
 /// Each round deletes Gateways with 320 ports, and adds as many to Gateways that both shards have. About three of the new ports would be
