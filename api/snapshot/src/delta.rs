@@ -12,7 +12,7 @@ use crate::entries::{DecodeError, Op, decode, encode};
 use crate::entry_set::EntrySet;
 use crate::facts::FactKey;
 use crate::hash::SetHash;
-use crate::level::Level;
+use crate::level_number::Level;
 
 /// A change of one Gateway's entries, as the leader proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

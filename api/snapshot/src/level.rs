@@ -27,22 +27,12 @@ mod tests;
 
 use std::fmt;
 
-use minicbor::{Decode, Encode};
-use serde::{Deserialize, Serialize};
-
 pub use self::needs::NeedsLevel;
-use crate::{GatewayEntry, GatewayEntryKey, Op, decode};
+use crate::{GatewayEntry, GatewayEntryKey, Level, Op, decode};
 
 /// The CBOR variant number of [`GatewayEntryKey::Rule`]. The keys of Gateways and listeners have the
 /// lower ones.
 const RULE_KEY_NUMBER: u8 = 2;
-
-/// A format level. Nothing that is committed needs more than the active level of the state.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize,
-)]
-#[cbor(transparent)]
-pub struct Level(#[n(0)] pub u32);
 
 impl Level {
     /// The level of programs that announce none.

@@ -36,6 +36,7 @@ pub mod facts;
 mod hash;
 pub mod hold;
 mod level;
+mod level_number;
 pub mod metering;
 pub mod permit;
 pub mod policy_facts;
@@ -62,6 +63,7 @@ pub use entries::{DecodeError, Op, decode, decode_exactly, encode, encode_large,
 pub use entry_set::EntrySet;
 pub use facts::{Fact, FactKey};
 pub use hash::SetHash;
-pub use level::{Level, NeedsLevel};
+pub use level::NeedsLevel;
+pub use level_number::Level;
 pub use spec_set::SpecSet;
 pub use state::{Activation, Applied, RestoreError, RoutingSnapshot};

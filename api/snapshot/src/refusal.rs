@@ -3,7 +3,7 @@
 use api::Timestamp;
 
 use crate::config::{ClientAddresses, Merging, PolicyField, PolicySpec, PolicyTarget};
-use crate::level::Level;
+use crate::level_number::Level;
 
 impl PolicyField {
     /// The field that refuses all clients. Below [`Level::POLICIES`], shards know only lists of addresses.

@@ -140,12 +140,12 @@ async fn run(
             continue;
         };
         for (service, tried_at) in round.into_values() {
-            let began = Instant::now();
+            let began = Instant::now().into_std();
             if let Err(failure) = write(client, service).await {
                 tracing::warn!(object = %service.owner, error = failure.error, "cannot write the Service of a backend; retrying");
                 failures
                     .lock()
-                    .record(service.clone(), &failure, began, Instant::now());
+                    .record(service.clone(), &failure, began, Instant::now().into_std());
             } else {
                 failures.lock().remove(service);
             }

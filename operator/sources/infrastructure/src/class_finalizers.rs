@@ -78,7 +78,7 @@ async fn run(mut inputs: watch::Receiver<Inputs>, failures: Arc<Mutex<Failures<S
         failures.lock().retain(|class| is_used.contains_key(class));
         let Some(client) = client else { continue };
         for (class, is_used) in is_used {
-            let began = Instant::now();
+            let began = Instant::now().into_std();
             let Err(failure) = write(&client, &class, is_used).await else {
                 failures.lock().remove(&class);
                 continue;
@@ -92,7 +92,7 @@ async fn run(mut inputs: watch::Receiver<Inputs>, failures: Arc<Mutex<Failures<S
                 failure.during(format_args!("write the finalizer of GatewayClass {class}"));
             failures
                 .lock()
-                .record(class, &failure, began, Instant::now());
+                .record(class, &failure, began, Instant::now().into_std());
         }
     }
 }

@@ -1,11 +1,10 @@
 //! The writes that keep failing, for statuses and Events. [pure]
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::condition::Reason;
 use k8s_openapi::api::core::v1::ObjectReference;
-use tokio::time::Instant;
 
 use crate::observed::Problem;
 use crate::requests::Failure;

@@ -142,16 +142,19 @@ impl Writer {
                 self.failures.lock().remove(&());
                 continue;
             };
-            let began = Instant::now();
+            let began = Instant::now().into_std();
             let result = Box::pin(self.write(&client, &ports, is_complete)).await;
             let unlisted = ports.difference(&self.listed).count();
             self.unlisted.0.store(unlisted, Ordering::Relaxed);
             if let Err(failure) = result {
                 Box::pin(self.report(client, &failure.error)).await;
                 let action = format!("write NetworkPolicy {}/{}", self.namespace, self.name);
-                self.failures
-                    .lock()
-                    .record((), &failure.during(action), began, Instant::now());
+                self.failures.lock().record(
+                    (),
+                    &failure.during(action),
+                    began,
+                    Instant::now().into_std(),
+                );
             } else {
                 self.failures.lock().remove(&());
             }

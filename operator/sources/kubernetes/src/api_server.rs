@@ -1,6 +1,5 @@
 //! The connections of this process to the API server, and the state of all its watches.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -9,14 +8,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::session::{Session, WatchVersions};
+
 /// Time for the TCP and TLS handshakes of a connection that only tests whether the server is there.
 /// No queue of the API server delays them. Other connections get the 30 s of `kube`.
 const TRIAL_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Requests in a row that a step of the start or of a catch-up can need.
 const STEP_REQUESTS: u32 = 4;
-
-/// Resource versions by the name of their watch. Only versions of the same watch can be compared (KEP-5504).
-pub type WatchVersions = BTreeMap<String, u64>;
 
 /// A handle; clones share their connections.
 #[derive(Clone)]
@@ -34,18 +32,6 @@ pub struct ApiServer {
 struct Latency {
     last: Duration,
     waiting_since: Option<Instant>,
-}
-
-/// What all watches use. They react to each change.
-#[derive(Clone)]
-pub(crate) struct Session {
-    /// The current connections.
-    pub(crate) client: Client,
-    /// Number of calls of [`ApiServer::reconnect`].
-    pub(crate) reconnects: u64,
-    /// Number of calls of [`ApiServer::catch_up`].
-    pub(crate) round: u64,
-    pub(crate) committed: Arc<WatchVersions>,
 }
 
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::sync::watch;
 use tower::BoxError;
 
-use crate::api_server::Session;
+use crate::session::Session;
 
 /// The longest `Retry-After` that is followed. Any proxy on the way can send this header.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);

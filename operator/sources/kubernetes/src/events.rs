@@ -25,10 +25,10 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use self::lanes::Lanes;
-use crate::backoff::between;
 use crate::client::{describe, retry_after};
 use crate::clock::Clock;
 use crate::event_filter::{EventFilter, Verdict};
+use crate::jitter::between;
 use crate::kinds::resource;
 use crate::write_failures::WriteFailures;
 

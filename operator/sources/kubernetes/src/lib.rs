@@ -21,7 +21,6 @@
 //! This crate deliberately does not know how objects relate to each other.
 
 mod api_server;
-mod backoff;
 mod client;
 mod clock;
 mod convert;
@@ -31,6 +30,7 @@ mod events;
 #[cfg(test)]
 mod fake;
 mod health;
+mod jitter;
 mod kinds;
 mod lease;
 mod list_watch;
@@ -39,6 +39,7 @@ mod named_objects;
 mod read;
 mod reflector;
 mod schemas;
+mod session;
 mod source;
 mod status_transition;
 mod status_writer;
@@ -47,7 +48,7 @@ mod watch;
 mod write_failures;
 mod write_scheduler;
 
-pub use api_server::{ApiServer, CaughtUp, WatchVersions};
+pub use api_server::{ApiServer, CaughtUp};
 pub use events::{EventRecorder, EventType, Regarding};
 pub use health::ApiServerHealth;
 pub use kinds::resource;
@@ -56,6 +57,7 @@ pub use list_watch::{Collection, ListWatch, Update, WatchError, Watched};
 pub use merge::own_status;
 pub use operator_kubeconfig::REQUEST_TIMEOUT;
 pub use schemas::Schemas;
+pub use session::WatchVersions;
 pub use source::{KubeBatch, KubeSource, Settings};
 pub use status_writer::{Counts, StatusWriter, WriteError};
 pub use stored::{RecentStatuses, StoredStatus};

@@ -13,6 +13,7 @@
 //!
 //! Source: Kubernetes, API concepts, "Semantics for watch" and "Streaming lists".
 
+mod backoff;
 mod decode;
 mod error;
 mod events;
@@ -37,10 +38,11 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
+use self::backoff::Backoff;
 pub use self::error::WatchError;
 use self::events::Events;
-use crate::api_server::{ApiServer, CaughtUp, Outcome, Session, WatchProgress};
-use crate::backoff::Backoff;
+use crate::api_server::{ApiServer, CaughtUp, Outcome, WatchProgress};
+use crate::session::Session;
 
 /// Up to this number of objects, a list is faster than the wait for a bookmark.
 const FEW_OBJECTS: usize = 500;

@@ -1,10 +1,9 @@
 //! What has become of the writes for each Gateway, and whether its EndpointSlices are stale.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::condition::Reason;
-use tokio::time::Instant;
 
 use super::{ClusterState, Lane};
 use crate::desired::Desired;

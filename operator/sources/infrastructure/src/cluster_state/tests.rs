@@ -1,8 +1,9 @@
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
+use std::time::Instant;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::json;
-use tokio::time::Instant;
 
 use super::*;
 use crate::desired::DesiredService;

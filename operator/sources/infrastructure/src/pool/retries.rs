@@ -73,7 +73,8 @@ impl Retries {
             "cannot update the shards or the status of a ShardPool; retrying"
         );
         let now = Instant::now();
-        self.failures.record(target, &failure, began, now);
+        self.failures
+            .record(target, &failure, began.into_std(), now.into_std());
         let delay = Delay {
             input: input.to_owned(),
             count: count.saturating_add(1),

@@ -249,7 +249,7 @@ impl Actor {
     }
 
     fn on_tick(&mut self) {
-        let overdue = self.state.find_overdue(Instant::now());
+        let overdue = self.state.find_overdue(Instant::now().into_std());
         self.publisher.mark_stale(overdue);
         let stale = self.state.stale_count() as u64;
         self.metrics.stale.store(stale, Ordering::Relaxed);
@@ -291,7 +291,7 @@ impl Actor {
     fn add(&mut self, lane: Lane, service: &ObjectRef) {
         self.queue(lane).add(service);
         if lane == Lane::Slices && self.client.is_some() {
-            self.state.expect_slices(service, Instant::now());
+            self.state.expect_slices(service, Instant::now().into_std());
         }
     }
 
@@ -372,8 +372,9 @@ impl Actor {
                 self.log_failure(&service, failure);
                 // The end of a term cancels its writes.
                 if self.client.is_some() {
+                    let times = (began.into_std(), now.into_std());
                     self.state
-                        .set_failed(lane, &service, failure, unwritten, (began, now));
+                        .set_failed(lane, &service, failure, unwritten, times);
                 }
                 Outcome::Failed(failure.retry_after)
             }

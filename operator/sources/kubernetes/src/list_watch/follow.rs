@@ -10,11 +10,12 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep_until};
 
+use super::backoff::Backoff;
 use super::events::{Events, Start, WATCH_SECONDS};
 use super::quiet::{self, Verdict};
 use super::{Collection, ListWatch, Outcome, WatchError, Watched};
-use crate::backoff::{Backoff, between};
 use crate::client::reconnected;
+use crate::jitter::between;
 
 /// Age at which a watch gets a successor. That has the time of a whole request until the end.
 const RENEWAL_AGE: Range<Duration> = Duration::from_secs(150)..Duration::from_secs(210);

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::events::{Events, Start};
 use super::requests::{PAGE_SIZE, newest_version, parse_version};
 use super::{CATCH_UP_SECONDS, Collection, END_DELAY, FEW_OBJECTS, WatchError, Watched, decode};
-use crate::backoff::between;
+use crate::jitter::between;
 
 /// Time without a newer version after which a watch is checked.
 const INTERVAL: Range<Duration> = Duration::from_secs(110)..Duration::from_secs(120);

@@ -6,12 +6,12 @@ use kube::runtime::watcher::Event;
 use operator_kubeconfig::REQUEST_TIMEOUT;
 use tokio::time::{timeout, timeout_at};
 
+use super::backoff::Backoff;
 use super::events::{Events, Start, WATCH_SECONDS};
 use super::{
     CATCH_UP_SECONDS, Collection, END_DELAY, LASTING_FAILURES, ListForm, ListWatch, Update,
     WatchError, Watched, decode,
 };
-use crate::backoff::Backoff;
 
 /// Objects in one page, if the API server does not stream lists.
 pub(super) const PAGE_SIZE: u32 = 500;

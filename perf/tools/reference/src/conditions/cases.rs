@@ -867,7 +867,7 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
             warning("ShardPool, XBackend",
                 "A write has failed. The note has the object and the message of the API server.")
                 .fix("Remove the cause in the note."),
-            warning("Gateway, ListenerSet, route, policy",
+            warning("Gateway, ListenerSet, route, SecurityPolicy, TrafficPolicy, BackendPolicy",
                 "The API server refuses the status of the object, so the status is old.")
                 .fix("Remove the cause in the note."),
         ],

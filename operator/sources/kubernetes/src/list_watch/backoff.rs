@@ -1,10 +1,10 @@
 //! Delays between retries of a watch.
 
 use std::hash::{BuildHasher, RandomState};
-use std::ops::Range;
 use std::time::Duration;
 
-use crate::list_watch::WatchError;
+use super::WatchError;
+use crate::jitter::between;
 
 const DELAYS: api::Backoff = if cfg!(test) {
     api::Backoff::new(Duration::from_millis(1), Duration::from_millis(50))
@@ -16,15 +16,9 @@ const DELAYS: api::Backoff = if cfg!(test) {
 const OVERLOAD_DELAYS: api::Backoff =
     api::Backoff::new(Duration::from_millis(200), Duration::from_secs(30));
 
-/// Returns a random time in a range, so that watches that began together do not stay together.
-pub(crate) fn between(range: Range<Duration>) -> Duration {
-    let share = RandomState::new().hash_one(()) as f64 / u64::MAX as f64;
-    range.start + (range.end - range.start).mul_f64(share)
-}
-
 /// Exponential back-off with jitter, so that watches do not all return at once to an API server that has restarted.
 #[derive(Debug, Default)]
-pub(crate) struct Backoff {
+pub(super) struct Backoff {
     failures: u32,
     /// The last failures in a row that were caused by a server in trouble.
     overloads: u32,
@@ -33,12 +27,12 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     /// Failures since the last success.
-    pub(crate) fn failures(&self) -> u32 {
+    pub(super) fn failures(&self) -> u32 {
         self.failures
     }
 
     /// Records the error that the next delay follows.
-    pub(crate) fn note(&mut self, error: &WatchError) {
+    pub(super) fn note(&mut self, error: &WatchError) {
         self.retry_after = error.retry_after();
         self.overloads = if error.is_overload() || error.code() >= Some(500) {
             self.overloads.saturating_add(1)
@@ -48,7 +42,7 @@ impl Backoff {
     }
 
     /// Counts a failure and returns the delay before the next attempt.
-    pub(crate) fn next_delay(&mut self) -> Duration {
+    pub(super) fn next_delay(&mut self) -> Duration {
         let random = RandomState::new().hash_one(self.failures);
         let delay = match self.overloads.checked_sub(1) {
             Some(earlier) => OVERLOAD_DELAYS.delay_with_jitter(earlier, random),
