@@ -1,12 +1,14 @@
 //! Stuck threads end their process; slow ones do not. `faults/stuck.rs` has the cases of a cluster.
 
 use std::fs;
-use std::net::SocketAddr;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use perf_e2e::{CpuLimit, Programs, Up, stop_thread, wait_at_most, wait_for};
 use perf_load::marked;
+use serde_json::json;
 
 fn verdict(thread: &str) -> String {
     format!(r#"a thread is stuck; the process ends thread="{thread}" cause="stopped""#)
@@ -120,4 +122,50 @@ fn a_throttled_and_overloaded_shard_keeps_running() {
     if throttled == 0 {
         perf_testing::skip("the shard has not reached its CPU limit");
     }
+}
+
+/// Together, the requests keep the only worker from its timers for longer than its limit.
+#[test]
+fn pipelined_costly_requests_do_not_end_a_shard() {
+    const CONNECTIONS: usize = 24;
+    const REQUESTS: usize = 48;
+    let matches = |rule: u32| -> Vec<_> {
+        let header = |number| json!({"name": "x-text", "type": "RegularExpression", "value": format!("a*b{rule}-{number}")});
+        (0..8)
+            .map(|number| json!({"headers": [header(number)]}))
+            .collect()
+    };
+    let rules: Vec<_> = (0..16)
+        .map(|rule| json!({"matches": matches(rule)}))
+        .collect();
+    let route = json!({
+        "apiVersion": "gateway.networking.k8s.io/v1",
+        "kind": "HTTPRoute",
+        "metadata": {"name": "costly", "namespace": "default"},
+        "spec": {"parentRefs": [{"name": "web"}], "rules": rules},
+    });
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("route.yaml");
+    fs::write(&file, route.to_string()).unwrap();
+    let up = Up::start_with_files(&[file]);
+    let (_, _, port) = up.binding("default", "web", 80);
+    let address = format!("{}:{port}", up.shard_address(0));
+
+    let head = format!(
+        "GET / HTTP/1.1\r\nhost: a\r\nx-text: {}\r\n",
+        "a".repeat(2000)
+    );
+    let requests = format!("{head}\r\n").repeat(REQUESTS - 1) + &head + "connection: close\r\n\r\n";
+    let connect = |_| TcpStream::connect(&address).unwrap();
+    let connections: Vec<_> = (0..CONNECTIONS).map(connect).collect();
+    for mut connection in &connections {
+        connection.write_all(requests.as_bytes()).unwrap();
+    }
+    for mut connection in &connections {
+        let mut responses = String::new();
+        let read = connection.read_to_string(&mut responses);
+        let count = responses.matches("HTTP/1.1 404").count();
+        assert_eq!(count, REQUESTS, "{read:?} {}", up.output());
+    }
+    assert!(!up.output().contains("is stuck"), "{}", up.output());
 }

@@ -81,6 +81,8 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
         };
         match serving.await {
             Ok(true) => {
+                // One poll can answer dozens of pipelined requests, and no timer runs meanwhile.
+                api_progress::beat();
                 if let Some(mixed) = connection.state.mixed.get() {
                     mixed.end_request();
                 }

@@ -129,6 +129,8 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
                 break;
             }
         }
+        // A few such rounds of costly requests can keep the worker from its timers for seconds.
+        api_progress::beat();
         let mut woken = lock(&self.woken);
         if self.round.is_empty() && woken.slots.is_empty() {
             woken.connection = Some(cx.waker().clone());
