@@ -325,7 +325,9 @@ impl<P: Plane> Client<P> {
                     let outcome = self.resync_for_disk();
                     self.complete(outcome, &answers).await?;
                     self.shard.release_retained_facts();
-                    let outcome = self.shard.bind_again().await;
+                    let (plane, heartbeat) = (&*self.plane, *self.heartbeat.borrow());
+                    let work = self.shard.bind_again();
+                    let outcome = reporting_load(work, plane, heartbeat, &answers).await;
                     self.complete(outcome, &answers).await?;
                 }
                 () = tokio::time::sleep_until(last_message + timeout.unwrap_or_default()), if timeout.is_some() => {
@@ -355,7 +357,9 @@ impl<P: Plane> Client<P> {
                 }
             }
             self.note_progress(&message);
-            let outcome = self.shard.message(message).await;
+            let (plane, heartbeat) = (&*self.plane, *self.heartbeat.borrow());
+            let work = self.shard.message(message);
+            let outcome = reporting_load(work, plane, heartbeat, answers).await;
             self.complete(outcome, answers).await?;
             while processed < PROCESSED_MAX
                 && backlog.len() < BACKLOG_MAX
@@ -466,6 +470,24 @@ async fn send(
         sent.map_err(|_| StreamError::Ended)?;
     }
     Ok(())
+}
+
+/// Runs `work`, and meanwhile reports the load. The work can wait for a slow worker, and the
+/// operator withdraws a shard whose reports end.
+async fn reporting_load<T>(
+    work: impl Future<Output = T>,
+    plane: &impl Plane,
+    heartbeat: Option<delivery::Heartbeat>,
+    answers: &mpsc::Sender<FromShard>,
+) -> T {
+    let mut work = std::pin::pin!(work);
+    loop {
+        if let Ok(result) = tokio::time::timeout(LOAD_EVERY, &mut work).await {
+            return result;
+        }
+        // The work must be completed also after the end of the stream, which its answer notices.
+        let _ = answers.send(load::report(plane, heartbeat)).await;
+    }
 }
 
 /// The next message if it has arrived already. Returns `None` at the end of the stream too.

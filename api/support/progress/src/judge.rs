@@ -377,7 +377,8 @@ impl Record {
         let cpu = sample.cpu.saturating_sub(before.cpu).min(ROUND);
         let state = sample.state;
         self.spinning += cpu;
-        if self.has_woken && !self.must_beat() {
+        // A sandbox may not count the sleeps of a thread.
+        if (self.has_woken || state == State::Sleeping) && !self.must_beat() {
             self.spinning = Duration::ZERO;
         }
         // A tracer such as strace stops a thread at each system call.

@@ -171,3 +171,14 @@ async fn the_shard_leaves_an_operator_that_does_not_send_its_complete_state() {
         server.abort();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_load_is_reported_while_a_change_waits_for_a_worker() {
+    let (answers, mut sent) = mpsc::channel(16);
+    let work = tokio::time::sleep(Duration::from_millis(6500));
+    let plane = FakePlane::default();
+    reporting_load(work, &plane, None, &answers).await;
+    let reports = std::iter::from_fn(|| sent.try_recv().ok());
+    let texts: Vec<_> = reports.map(|report| text(&report)).collect();
+    assert_eq!(texts, ["load"; 6]);
+}

@@ -200,6 +200,7 @@ fn a_thread_that_need_not_beat_can_sleep_but_not_stop_or_spin() {
     for role in [Actor::in_wait, Actor::without_pulse] {
         let actor = |state| role(late(Kind::Control, state));
         check(&[actor(Sleeping)], "none");
+        check(&[actor(Sleeping).using(400)], "none");
         check(&[actor(Runnable).using(500).waking()], "none");
         check(&[actor(Stopped).waking()], "none");
         check(&[actor(Stopped)], "0 stopped at 5.5s");
