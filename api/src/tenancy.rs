@@ -44,6 +44,13 @@ impl<T> RoundRobin<T> {
         }
         item
     }
+
+    /// As [`RoundRobin::pop`], but the tenants that are not open lose their turn.
+    pub fn pop_where(&mut self, is_open: impl FnMut(&TenantId) -> bool) -> Option<T> {
+        let place = self.turns.iter().position(is_open)?;
+        self.turns.rotate_left(place);
+        self.pop()
+    }
 }
 
 /// The tenant of each namespace, for tasks that do not have the index. Clones share the content; only the pipeline writes it.

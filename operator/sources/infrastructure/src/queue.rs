@@ -13,6 +13,8 @@ use crate::store::ObjectRef;
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(30));
 /// Writes in a row after which we assume that another controller changes the same fields. Each further write is then delayed.
 const WRITES_MAX: u32 = 6;
+/// Concurrent attempts for one tenant, whose webhook can hold each of them for a minute.
+pub(crate) const TENANT_ATTEMPTS_MAX: usize = 16;
 
 /// A queue of objects that may have to be written. Bound: the number of Gateways and existing objects.
 #[derive(Debug, Default)]
@@ -81,7 +83,13 @@ impl WorkQueue {
             }
             self.add(&object);
         }
-        let object = self.waiting.pop()?;
+        let running = self.in_progress.iter();
+        let running: Vec<_> = running
+            .map(|object| self.tenants.tenant_of(&object.namespace))
+            .collect();
+        let object = self.waiting.pop_where(|tenant| {
+            running.iter().filter(|other| *other == tenant).count() < TENANT_ATTEMPTS_MAX
+        })?;
         self.queued.remove(&object);
         Some(object)
     }
@@ -172,6 +180,23 @@ mod tests {
         assert_eq!(queue.next(now), Some(object("x")));
         queue.forget(&object("x"));
         assert_eq!(queue.len(), 0);
+    }
+
+    #[test]
+    fn a_tenant_whose_writes_hang_gets_no_further_attempt() {
+        let (mut queue, now) = (WorkQueue::default(), Instant::now());
+        for number in 0..40 {
+            queue.add(&object(&number.to_string()));
+        }
+        while let Some(next) = queue.next(now) {
+            queue.start(&next);
+        }
+        assert_eq!(queue.in_progress(), TENANT_ATTEMPTS_MAX);
+        let other = ObjectRef::new("b", "x");
+        queue.add(&other);
+        assert_eq!(queue.next(now), Some(other));
+        queue.finish(&object("0"), Outcome::Written, now);
+        assert_eq!(queue.next(now), Some(object("16")));
     }
 
     #[test]

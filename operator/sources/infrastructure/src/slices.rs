@@ -1,6 +1,6 @@
 //! The EndpointSlices of a Gateway's Service, which contain only the shards of the Gateway. [pure]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::{PoolKey, ShardId};
 use api_pool::{Family, TrafficDistribution};
@@ -190,6 +190,10 @@ pub(crate) fn follow_service(
             let name = by_name.or_else(by_number)?.name.clone();
             Some(EndpointPort { name, ..wanted })
         });
+        // A tenant can give a port the name of one listener and the number of another. The API
+        // server refuses a slice that has a name twice.
+        let mut names = BTreeSet::new();
+        let existing = existing.filter(|port| names.insert(port.name.clone()));
         slice.ports = Some(existing.collect::<Vec<_>>()).filter(|ports| !ports.is_empty());
     }
     if (&slice.metadata.labels, &slice.ports) != (&before.0, &before.1) {

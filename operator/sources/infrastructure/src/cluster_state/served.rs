@@ -62,8 +62,10 @@ impl ClusterState {
                 for shard in BTreeSet::from_iter(
                     shards.filter(|shard| self.shards.by_id().contains_key(shard)),
                 ) {
-                    let ports = slice.ports.iter().flatten().filter_map(ports_of);
-                    all.extend(ports.map(|(_, port)| TargetPort {
+                    // Admission can have renamed a port.
+                    let ports = slice.ports.iter().flatten();
+                    let ports = ports.filter_map(|port| u16::try_from(port.port?).ok());
+                    all.extend(ports.map(|port| TargetPort {
                         port,
                         shard,
                         gateway: gateway.clone(),

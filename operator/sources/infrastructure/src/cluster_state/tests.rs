@@ -320,3 +320,37 @@ fn a_gateway_that_keeps_only_its_address_has_no_slices() {
     run.delete();
     assert_eq!(run.settle(&web), ["-shardway-web", "-shardway-web-v4"]);
 }
+
+/// Returns a settled Gateway on shard 0, after another writer has replaced the ports of its Service.
+fn with_foreign_ports(ports: serde_json::Value) -> (Run, ObjectRef) {
+    let mut run = Run::new();
+    run.pod(0, true, false);
+    let web = run.set("web", &[0]);
+    run.settle(&web);
+    let mut service = run.current(&web);
+    run.version += 1;
+    service.metadata.resource_version = Some(run.version.to_string());
+    service.spec.as_mut().unwrap().ports = serde_json::from_value(ports).unwrap();
+    run.state.apply_service(0, Event::Apply(service));
+    for write in run.state.plan(Lane::Slices, &web) {
+        run.write(write);
+    }
+    (run, web)
+}
+
+#[test]
+fn a_slice_has_no_port_name_twice() {
+    let (run, web) = with_foreign_ports(json!([{"name": "tcp-80", "port": 443}]));
+    let slice = run.state.slices_of(&web).next().unwrap();
+    let ports = slice.ports.iter().flatten();
+    let names: Vec<_> = ports.map(|port| port.name.as_deref().unwrap()).collect();
+    assert_eq!(names, ["tcp-80"]);
+}
+
+#[test]
+fn a_renamed_port_of_a_slice_is_listed() {
+    let (run, _) = with_foreign_ports(json!([{"name": "http", "port": 80}]));
+    let listed = run.state.listed_ports();
+    let ports: Vec<_> = listed.iter().map(|listed| listed.port).collect();
+    assert_eq!(ports, [2001]);
+}

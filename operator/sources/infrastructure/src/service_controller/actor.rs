@@ -26,7 +26,7 @@ use crate::store::ObjectRef;
 use crate::tasks::sleep_until;
 
 /// Maximum number of Gateways whose objects are written at the same time, in each [`Lane`].
-const WRITES_MAX: usize = 16;
+const WRITES_MAX: usize = 2 * crate::queue::TENANT_ATTEMPTS_MAX;
 /// Maximum number of watch events between two writes.
 const EVENTS_PER_TURN: usize = 512;
 /// Maximum number of plans of a lane between two yields to other tasks. After a change of leaders, most plans are empty.
