@@ -148,7 +148,7 @@ fn pipelined_costly_requests_do_not_end_a_shard() {
     let file = folder.path().join("route.yaml");
     fs::write(&file, route.to_string()).unwrap();
     let up = Up::start_with_files(&[file]);
-    let (_, _, port) = up.binding("default", "web", 80);
+    let (_, _, port) = up.binding("default", "web", 8080);
     let address = format!("{}:{port}", up.shard_address(0));
 
     let head = format!(
