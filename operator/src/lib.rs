@@ -70,7 +70,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     tokio::select! {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
-        _ = api_progress::stuck() => {
+        _ = api_progress::wait_for_verdict() => {
             app.give_up_leading();
             // An orderly stop could wait for the stuck thread. The watchdog ends the process.
             return std::future::pending().await;

@@ -130,7 +130,7 @@ pub(crate) async fn start(
     {
         let sets = Api::namespaced(client.clone(), namespace);
         let follow = follow_scale(sets, set.to_owned(), desired_replicas);
-        api_telemetry::task::spawn("scale", follow);
+        api_telemetry::task::spawn_loop("scale", follow);
     }
     let reconciler = Reconciler {
         ordinal,

@@ -96,7 +96,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     protected.resolve().await;
     let destinations = Arc::clone(&forward.destinations);
     protected.apply(&destinations);
-    api_telemetry::task::spawn("protected addresses", protected.follow(destinations));
+    api_telemetry::task::spawn_loop("protected addresses", protected.follow(destinations));
     let plane = Arc::new(ShardPlane {
         shard: api::ShardId(config.id),
         data: DataPlane::start(forward).context("start the traffic workers")?,
@@ -162,7 +162,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         table_metrics,
         sources,
     };
-    api_telemetry::task::spawn("admin", async move {
+    api_telemetry::task::spawn_loop("admin", async move {
         if let Err(error) =
             api_telemetry::admin::serve(admin, move |path, _| api.answer(path)).await
         {
@@ -193,7 +193,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
         _ = terminate.recv() => {}
         // Never completes. Releases the memory that this thread used to load the table from disk.
         () = release_memory() => {}
-        stuck = api_progress::stuck() => drain_until_the_end(&plane, stuck.kind.grace()).await,
+        stuck = api_progress::wait_for_verdict() => drain_until_the_end(&plane, stuck.grace()).await,
         ended = control => {
             // A bug. Without this task, the shard would continue to serve an outdated table, and no error would show it.
             anyhow::bail!("the delta stream's task ended: {ended:?}");

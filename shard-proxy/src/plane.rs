@@ -117,7 +117,7 @@ impl Plane for ShardPlane {
         self.data.activate_all(prepared).await;
         self.activated_at.set_now();
         // The acknowledgement follows, and speaks for all workers.
-        api_progress::workers_on_time().await;
+        api_progress::wait_while_worker_is_late().await;
     }
 
     async fn remove(&self, gateway: &GatewayKey) {
@@ -158,7 +158,7 @@ impl Plane for ShardPlane {
     }
 
     async fn stuck(&self) -> String {
-        api_progress::stuck().await.thread.clone()
+        api_progress::wait_for_verdict().await.thread.clone()
     }
 
     fn load(&self) -> (u64, u64, u64) {

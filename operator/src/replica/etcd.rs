@@ -48,7 +48,7 @@ pub(super) async fn start(
     );
     // After a move back to Raft, it would bring back the state from before this move.
     super::restart::set_aside(&config.data).context("set the data of the store raft aside")?;
-    api_telemetry::task::spawn(
+    api_telemetry::task::spawn_loop(
         "levels",
         report_levels(Arc::clone(&log), Arc::clone(&state.replicas)),
     );

@@ -131,7 +131,7 @@ pub async fn run<P: Plane>(
     };
     if let Some(ClientTls::Token(certificates)) = &config.tls {
         let renewals = Arc::clone(certificates).run(config.operators.clone(), config.shard);
-        api_telemetry::task::spawn("certificate", renewals);
+        api_telemetry::task::spawn_loop("certificate", renewals);
     }
     // It can wait for the stuck thread. It is not dropped, because that would close the stream.
     let mut streams = Box::pin(reconnect(config, client, connected, STATE_TIMEOUT));

@@ -26,8 +26,11 @@ const LATE_AFTER: u32 = 3;
 const SCAN_EVERY: u64 = 4;
 /// Memory of a process without objects, MiB. It adds nothing to a limit.
 const EMPTY_MIB: u64 = 16;
-/// Without optimisation, each MiB counts so many times.
+/// Unoptimised code is slower, so each MiB allows this many times more CPU time.
 const UNOPTIMISED_WEIGHT: u64 = 6;
+/// A blocked worker of a runtime also stops the timers of other threads. Its limit is shorter by
+/// this time, so that the verdict names the worker.
+const TIMER_DRIVER_LEAD: Duration = ROUND.saturating_mul(4);
 
 /// The work of a thread, which determines its limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,15 +66,6 @@ impl Kind {
         }
     }
 
-    /// The time from a verdict to the end of the process. The sockets of a stuck worker get new
-    /// connections until then.
-    pub fn grace(self) -> Duration {
-        match self {
-            Self::Traffic => Duration::from_secs(1),
-            Self::Helper | Self::Control => Duration::from_secs(4),
-        }
-    }
-
     fn limits(self) -> Limits {
         let (seconds, millis) = (Duration::from_secs, Duration::from_millis);
         match self {
@@ -79,7 +73,8 @@ impl Kind {
                 stopped: seconds(2),
                 blocked: millis(2500),
                 waiting: seconds(30),
-                spinning: seconds(2),
+                // A worker that gets a third of a CPU must still be avoided within 6 s.
+                spinning: seconds(1),
                 spinning_per_mib: Duration::from_micros(500),
             },
             Self::Helper => Limits {
@@ -143,6 +138,16 @@ pub struct Stuck {
     pub also_late: Vec<String>,
 }
 
+impl Stuck {
+    /// The time from the verdict to the end of the process.
+    pub fn grace(&self) -> Duration {
+        // A worker that has panicked has closed its sockets. Those of a stuck one still get new
+        // connections.
+        let holds_sockets = self.kind == Kind::Traffic && self.cause != Cause::Panicked;
+        Duration::from_secs(if holds_sockets { 1 } else { 4 })
+    }
+}
+
 impl fmt::Display for Stuck {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (thread, cause) = (&self.thread, self.cause.as_str());
@@ -162,7 +167,7 @@ pub(crate) struct Reading {
     /// Whether it is a worker of a runtime, whose timers other threads need for their beats.
     pub(crate) drives_timers: bool,
     pub(crate) beats: u64,
-    pub(crate) is_waiting: bool,
+    pub(crate) is_in_declared_wait: bool,
     pub(crate) task: Option<&'static str>,
 }
 
@@ -206,7 +211,7 @@ pub(crate) struct Judge {
     round_at: Duration,
     is_unoptimised: bool,
     /// The most memory that the data of the process has needed, with its weight.
-    memory_mib_max: u64,
+    peak_weighted_mib: u64,
 }
 
 /// The evidence about one thread since its last beat.
@@ -229,7 +234,7 @@ struct Record {
 /// What the threads without a beat do. A sleeping thread may wait for one of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Activity {
-    None,
+    Idle,
     HangsInKernel,
     Works,
 }
@@ -271,15 +276,15 @@ impl Judge {
             if record.reading.is_none() || record.quiet_rounds >= SAMPLED_AFTER {
                 let sample = kernel.sample(thread);
                 let memory_mib = sample.as_ref().map_or(0, |sample| sample.memory_mib);
-                self.memory_mib_max = self
-                    .memory_mib_max
+                self.peak_weighted_mib = self
+                    .peak_weighted_mib
                     .max(weight * memory_mib.saturating_sub(EMPTY_MIB));
                 record.note_sample(sample, now);
             }
         }
         let activity = self.records.values().map(Record::activity).max();
         for record in self.records.values_mut() {
-            record.count_sleep(activity.unwrap_or(Activity::None));
+            record.count_sleep(activity.unwrap_or(Activity::Idle));
         }
         self.verdict()
     }
@@ -301,7 +306,7 @@ impl Judge {
     /// The largest part of a limit that a thread of this kind has reached now.
     pub(crate) fn ratio(&self, kind: Kind) -> f64 {
         let records = self.records.values().filter(|record| record.kind() == kind);
-        let ratios = records.map(|record| record.evidence(self.memory_mib_max).1);
+        let ratios = records.map(|record| record.evidence(self.peak_weighted_mib).1);
         ratios.fold(0.0, f64::max)
     }
 
@@ -325,7 +330,7 @@ impl Judge {
 
     fn verdict(&self) -> Option<Stuck> {
         let (stuck, record, cause) = self.records.iter().find_map(|(thread, record)| {
-            let (cause, ratio) = record.evidence(self.memory_mib_max);
+            let (cause, ratio) = record.evidence(self.peak_weighted_mib);
             (ratio >= 1.0).then_some((thread, record, cause))
         })?;
         let also_late = (self.records.iter())
@@ -351,7 +356,8 @@ impl Record {
     }
 
     fn must_beat(&self) -> bool {
-        self.reading.is_some_and(|reading| !reading.is_waiting)
+        self.reading
+            .is_some_and(|reading| !reading.is_in_declared_wait)
     }
 
     fn is_late(&self) -> bool {
@@ -393,15 +399,15 @@ impl Record {
     }
 
     fn activity(&self) -> Activity {
+        // A helper holds no lock during a declared wait.
+        if self.kind() == Kind::Helper && !self.must_beat() {
+            return Activity::Idle;
+        }
         match self.state() {
             Some(State::Runnable) => Activity::Works,
-            // The writers of a shard hold no lock while they wait.
-            Some(State::InKernel) if self.kind() == Kind::Helper && !self.must_beat() => {
-                Activity::None
-            }
             Some(State::InKernel) if self.has_woken => Activity::Works,
             Some(State::InKernel) => Activity::HangsInKernel,
-            Some(State::Sleeping | State::Stopped) | None => Activity::None,
+            Some(State::Sleeping | State::Stopped) | None => Activity::Idle,
         }
     }
 
@@ -415,7 +421,7 @@ impl Record {
                 (self.blocked, self.waiting) = (Duration::ZERO, Duration::ZERO);
             }
             (Some(State::Sleeping), Activity::HangsInKernel) => self.waiting += ROUND,
-            (Some(State::Sleeping), Activity::None) => {
+            (Some(State::Sleeping), Activity::Idle) => {
                 if self.has_woken && self.kind() == Kind::Control {
                     self.blocked = Duration::ZERO;
                     self.waiting += ROUND;
@@ -431,8 +437,7 @@ impl Record {
     fn evidence(&self, memory_mib: u64) -> (Cause, f64) {
         let mut limits = self.kind().limits();
         if self.reading.is_some_and(|reading| reading.drives_timers) {
-            // The verdict must name it, and not a thread whose last beat was a little earlier.
-            limits.blocked -= 4 * ROUND;
+            limits.blocked -= TIMER_DRIVER_LEAD;
         }
         let spinning_max = limits.spinning + limits.spinning_per_mib.mul_f64(memory_mib as f64);
         let mut strongest = (Cause::Stopped, 0.0);

@@ -10,7 +10,7 @@
 //! - A missing beat alone is no fault. The kernel must show that the thread is stopped, sleeps, or
 //!   has used up its CPU time. Time in the run queue never counts.
 //! - A verdict is final: the process ends with [`EXIT_CODE`].
-//! - A beat makes no system call, and takes no lock.
+//! - [`beat`] makes no system call, and takes no lock.
 //!
 //! `operator/design/0038-progress-of-threads.md` has the reasons.
 
@@ -21,9 +21,9 @@ mod runtime;
 mod watchdog;
 
 pub use judge::{Cause, Kind, Stuck};
-pub use pulse::{BEAT_INTERVAL, beat, job, sleep, spawn, waiting};
+pub use pulse::{BEAT_INTERVAL, beat, job, report_panicked_task, sleep, spawn, waiting};
 pub use runtime::{block_on, named, runtime, watched};
 pub use watchdog::{
-    EXIT_CODE, confirmed_at, late_threads, peak_ratio, start_watchdog, stuck, verdict,
-    workers_on_time,
+    EXIT_CODE, confirmed_at, late_threads, peak_ratio, start_watchdog, verdict, wait_for_verdict,
+    wait_while_worker_is_late,
 };

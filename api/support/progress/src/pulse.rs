@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::judge::{Kind, Reading, ThreadId};
+use crate::judge::{Cause, Kind, Reading, Stuck, ThreadId};
 use crate::kernel;
 
 /// The longest time between two beats of a thread that has no work.
@@ -18,8 +18,8 @@ pub const BEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The pulses of all threads. Each new thread removes those that have ended.
 pub(crate) static PULSES: Mutex<Vec<Weak<Pulse>>> = Mutex::new(Vec::new());
-/// The name of the first thread that a panic has ended.
-pub(crate) static PANICKED: OnceLock<String> = OnceLock::new();
+/// The verdict about the first thread or loop that a panic has ended.
+pub(crate) static PANICKED: OnceLock<Stuck> = OnceLock::new();
 
 thread_local! {
     static OWN: RefCell<Option<Arc<Pulse>>> = const { RefCell::new(None) };
@@ -31,7 +31,7 @@ pub(crate) struct Pulse {
     kind: Kind,
     drives_timers: bool,
     beats: AtomicU64,
-    is_waiting: AtomicBool,
+    is_in_declared_wait: AtomicBool,
     task: Mutex<Option<&'static str>>,
 }
 
@@ -43,7 +43,7 @@ impl Pulse {
             kind,
             drives_timers: false,
             beats: AtomicU64::new(0),
-            is_waiting: AtomicBool::new(false),
+            is_in_declared_wait: AtomicBool::new(false),
             task: Mutex::new(None),
         })
     }
@@ -54,7 +54,7 @@ impl Pulse {
             kind: self.kind,
             drives_timers: self.drives_timers,
             beats: self.beats.load(Relaxed),
-            is_waiting: self.is_waiting.load(Relaxed),
+            is_in_declared_wait: self.is_in_declared_wait.load(Relaxed),
             // A stopped thread can hold the lock.
             task: self.task.try_lock().and_then(|task| *task),
         }
@@ -101,7 +101,8 @@ pub fn beat() {
 }
 
 /// Runs a call that can block for any time without a fault of this process, such as a write to a
-/// disk or a pipe. The thread is still stuck if it is stopped or spins.
+/// disk or a pipe. The thread is still stuck if it is stopped or spins. A [`Kind::Helper`] must hold
+/// no lock during the call.
 pub fn waiting<T>(call: impl FnOnce() -> T) -> T {
     struct Restore(bool);
     impl Drop for Restore {
@@ -127,10 +128,10 @@ pub fn sleep(time: Duration) {
 }
 
 /// Beats, and returns the earlier value.
-pub(crate) fn set_waiting(is_waiting: bool) -> bool {
+pub(crate) fn set_waiting(is_in_declared_wait: bool) -> bool {
     let before = with_own(|pulse| {
         pulse.beat();
-        pulse.is_waiting.swap(is_waiting, Relaxed)
+        pulse.is_in_declared_wait.swap(is_in_declared_wait, Relaxed)
     });
     before.unwrap_or(false)
 }
@@ -150,7 +151,7 @@ pub(crate) fn adopt_thread() {
             drives_timers: true,
             ..pulse
         });
-        OWN.set(pulse.map(register));
+        OWN.set(pulse.map(Arc::new).map(register));
     }
 }
 
@@ -158,29 +159,53 @@ fn with_own<T>(call: impl FnOnce(&Pulse) -> T) -> Option<T> {
     OWN.try_with(|own| own.borrow().as_deref().map(call)).ok()?
 }
 
-fn register(pulse: Pulse) -> Arc<Pulse> {
-    let pulse = Arc::new(pulse);
+fn register(pulse: Arc<Pulse>) -> Arc<Pulse> {
     let mut pulses = PULSES.lock();
     pulses.retain(|other| other.strong_count() > 0);
     pulses.push(Arc::downgrade(&pulse));
     pulse
 }
 
-/// The current thread has a pulse until this value is dropped.
-pub(crate) struct Watch(Kind);
+/// Makes the watchdog end the process, because a panic has ended a task that the process needs.
+pub fn report_panicked_task(task: &'static str) {
+    report_panic(Kind::Control, Some(task));
+}
+
+fn report_panic(kind: Kind, task: Option<&'static str>) {
+    let _ = PANICKED.set(Stuck {
+        thread: std::thread::current().name().unwrap_or_default().to_owned(),
+        task,
+        kind,
+        cause: Cause::Panicked,
+        also_late: Vec::new(),
+    });
+}
+
+/// The current thread has a pulse of its own until this value is dropped.
+pub(crate) struct Watch {
+    kind: Kind,
+    /// The pulse that the thread had before.
+    outer: Option<Arc<Pulse>>,
+}
 
 impl Watch {
     pub(crate) fn begin(kind: Kind) -> Self {
-        OWN.set(Pulse::new(kind).map(register));
-        Self(kind)
+        let outer = OWN.take();
+        if let Some(outer) = &outer {
+            PULSES
+                .lock()
+                .retain(|pulse| pulse.as_ptr() != Arc::as_ptr(outer));
+        }
+        OWN.set(Pulse::new(kind).map(Arc::new).map(register));
+        Self { kind, outer }
     }
 }
 
 impl Drop for Watch {
     fn drop(&mut self) {
-        OWN.set(None);
-        if std::thread::panicking() && self.0 != Kind::Control {
-            let _ = PANICKED.set(std::thread::current().name().unwrap_or_default().to_owned());
+        OWN.set(self.outer.take().map(register));
+        if std::thread::panicking() && self.kind != Kind::Control {
+            report_panic(self.kind, None);
         }
     }
 }

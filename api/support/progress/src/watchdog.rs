@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
-use crate::judge::{Cause, Judge, Kind, ROUND, Stuck};
+use crate::judge::{Judge, Kind, ROUND, Stuck};
 use crate::kernel::Linux;
 use crate::pulse::{self, PANICKED, PULSES};
 
@@ -16,7 +16,7 @@ use crate::pulse::{self, PANICKED, PULSES};
 pub const EXIT_CODE: i32 = 70;
 /// Checks of the deputy in a row that find no new round, after which it starts another watchdog.
 const MISSED_CHECKS_MAX: u32 = 2;
-/// Interval at which [`workers_on_time`] looks again.
+/// Interval at which [`wait_while_worker_is_late`] looks again.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 static SETTINGS: OnceLock<Settings> = OnceLock::new();
@@ -39,7 +39,7 @@ struct Settings {
 }
 
 /// Starts the watchdog of this process. It calls `report` once, on a new thread, and ends the
-/// process after [`Kind::grace`] even if that call blocks.
+/// process after [`Stuck::grace`] even if that call blocks.
 ///
 /// # Errors
 /// If the thread cannot be created, or the process has a watchdog already.
@@ -60,7 +60,7 @@ pub fn verdict() -> Option<&'static Stuck> {
 }
 
 /// Waits until a thread is stuck. Cancel safety: safe.
-pub async fn stuck() -> &'static Stuck {
+pub async fn wait_for_verdict() -> &'static Stuck {
     loop {
         let notified = HAS_VERDICT.notified();
         if let Some(stuck) = verdict() {
@@ -71,7 +71,7 @@ pub async fn stuck() -> &'static Stuck {
 }
 
 /// Waits while a [`Kind::Traffic`] thread misses its beats. Cancel safety: safe.
-pub async fn workers_on_time() {
+pub async fn wait_while_worker_is_late() {
     while HAS_LATE_WORKER.load(Relaxed) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -153,23 +153,13 @@ fn watch(number: u64, settings: &'static Settings) {
         let now = settings.started.elapsed();
         readings.clear();
         readings.extend((pulses.iter().filter_map(Weak::upgrade)).map(|pulse| pulse.read()));
-        let stuck = judge.round(now, &readings, &Linux).or_else(panicked);
+        let stuck = judge.round(now, &readings, &Linux);
+        let stuck = stuck.or_else(|| PANICKED.get().cloned());
         publish(&judge);
         if let Some(stuck) = stuck {
             end_process(stuck, settings);
         }
     }
-}
-
-fn panicked() -> Option<Stuck> {
-    Some(Stuck {
-        thread: PANICKED.get()?.clone(),
-        task: None,
-        // Its sockets are closed, so the other threads can finish their requests.
-        kind: Kind::Helper,
-        cause: Cause::Panicked,
-        also_late: Vec::new(),
-    })
 }
 
 fn publish(judge: &Judge) {
@@ -192,7 +182,7 @@ fn end_process(stuck: Stuck, settings: &'static Settings) -> ! {
     if pulse::spawn("verdict", Kind::Control, announce).is_err() {
         announce();
     }
-    std::thread::sleep(stuck.kind.grace());
+    std::thread::sleep(stuck.grace());
     exit_at_once()
 }
 

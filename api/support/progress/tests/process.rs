@@ -108,3 +108,11 @@ fn a_pause_of_the_whole_process_is_no_fault() {
     child.kill().unwrap();
     assert_eq!(child.wait_with_output().unwrap().stderr, b"");
 }
+
+#[test]
+fn a_loop_that_has_panicked() {
+    let child = start("a_loop_that_has_panicked", || {
+        api_progress::report_panicked_task("writer");
+    });
+    expect_verdict(child, r#"is stuck (panicked) in Some("writer")"#);
+}

@@ -110,7 +110,7 @@ fn incoming_with(
         limits: Arc::new(limits),
         accepted,
     };
-    api_telemetry::task::spawn("accept", acceptor.run(listener));
+    api_telemetry::task::spawn_loop("accept", acceptor.run(listener));
     ReceiverStream::new(receiver)
 }
 

@@ -63,7 +63,7 @@ impl Credentials {
             failures: AtomicU64::new(0),
         }));
         let shared = Arc::downgrade(&credentials.0);
-        api_telemetry::task::spawn("certificate renewal", async move {
+        api_telemetry::task::spawn_loop("certificate renewal", async move {
             loop {
                 let Some(wait) = shared.upgrade().map(|shared| shared.current().renew_in()) else {
                     return;

@@ -68,7 +68,7 @@ pub async fn open(client: Client, settings: &Settings) -> Result<Opened, Identit
     let reviewer = Arc::new(KubeReviewer::new(client));
     let signer = Signer::new(Arc::clone(&authority), reviewer, pods);
     let task = reconcile(objects, Arc::clone(&authority), folder.clone());
-    api_telemetry::task::spawn("ca", task);
+    api_telemetry::task::spawn_loop("ca", task);
     Ok(Opened {
         authority,
         credentials,

@@ -34,7 +34,7 @@ pub(crate) fn accept(
         metrics,
         accepted,
     };
-    api_telemetry::task::spawn("peer listener", acceptor.run(listener));
+    api_telemetry::task::spawn_loop("peer listener", acceptor.run(listener));
     ReceiverStream::new(receiver)
 }
 

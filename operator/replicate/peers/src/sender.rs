@@ -33,7 +33,7 @@ pub(crate) fn start(link: Arc<Link>, shared: &Arc<Shared>) {
         shared: Arc::clone(shared),
     });
     let messages = Arc::clone(&sender);
-    api_telemetry::task::spawn("peer messages", async move {
+    api_telemetry::task::spawn_loop("peer messages", async move {
         let link = &messages.link;
         tokio::select! {
             () = link.removed.cancelled() => {}
@@ -41,7 +41,7 @@ pub(crate) fn start(link: Arc<Link>, shared: &Arc<Shared>) {
         }
         link.connected.store(false, Ordering::Relaxed);
     });
-    api_telemetry::task::spawn("peer snapshots", async move {
+    api_telemetry::task::spawn_loop("peer snapshots", async move {
         sender.send_snapshots().await;
     });
 }

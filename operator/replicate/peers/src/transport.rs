@@ -113,7 +113,7 @@ impl Transport {
         });
         let relay = self.relay.map(|config| {
             let receiver = RelayReceiver::new(&config, &shared);
-            api_telemetry::task::spawn("relay", relay::send(config, Arc::clone(&shared)));
+            api_telemetry::task::spawn_loop("relay", relay::send(config, Arc::clone(&shared)));
             receiver
         });
         let service = PeerServer::new(Service::new(Arc::clone(&shared), relay))
@@ -125,13 +125,13 @@ impl Transport {
             .initial_stream_window_size(4 * 1024 * 1024)
             .initial_connection_window_size(4 * 1024 * 1024)
             .add_service(service);
-        api_telemetry::task::spawn("peer server", async move {
+        api_telemetry::task::spawn_loop("peer server", async move {
             if let Err(error) = server.serve_with_incoming(incoming).await {
                 tracing::error!(%error, "server for peers stopped");
             }
         });
         let links = update_links(shared, self.snapshots_dropped);
-        api_telemetry::task::spawn("peer links", links);
+        api_telemetry::task::spawn_loop("peer links", links);
         Ok(())
     }
 }

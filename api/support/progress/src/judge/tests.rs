@@ -12,7 +12,7 @@ struct Actor {
     cpu_ms: u64,
     beats: bool,
     wakes: bool,
-    is_waiting: bool,
+    is_in_declared_wait: bool,
     drives_timers: bool,
 }
 
@@ -23,7 +23,7 @@ fn late(kind: Kind, state: State) -> Actor {
         cpu_ms: 0,
         beats: false,
         wakes: false,
-        is_waiting: false,
+        is_in_declared_wait: false,
         drives_timers: false,
     }
 }
@@ -44,7 +44,7 @@ impl Actor {
     }
 
     fn in_wait(mut self) -> Self {
-        self.is_waiting = true;
+        self.is_in_declared_wait = true;
         self
     }
 
@@ -100,7 +100,7 @@ impl Process {
                         kind: actor.kind?,
                         drives_timers: actor.drives_timers,
                         beats: u64::from(actor.beats) * u64::from(self.rounds / 2),
-                        is_waiting: actor.is_waiting,
+                        is_in_declared_wait: actor.is_in_declared_wait,
                         task: None,
                     })
                 })
@@ -129,7 +129,10 @@ fn a_stuck_worker_leaves_time_to_end_the_process_within_six_seconds() {
     check(&[busy, worker(Stopped)], "1 stopped at 3s");
     check(&[busy, worker(Sleeping)], "1 blocked at 3s");
     check(&[busy, worker(Sleeping).waking()], "1 blocked at 3s");
-    check(&[busy, worker(Runnable).using(500)], "1 spinning at 3s");
+    check(&[busy, worker(Runnable).using(500)], "1 spinning at 2s");
+    check(&[busy, worker(Runnable).using(170)], "1 spinning at 4s");
+    let password_check = late(Kind::Helper, Runnable).using(100).in_wait();
+    check(&[password_check, worker(Sleeping)], "1 blocked at 3s");
     let frozen_disk = late(Kind::Helper, InKernel).in_wait();
     check(&[frozen_disk, worker(Sleeping)], "1 blocked at 3s");
 }
@@ -140,13 +143,13 @@ fn time_without_a_cpu_does_not_count() {
         check(&[late(kind, Runnable)], "none");
     }
     let throttled = late(Kind::Traffic, Runnable).using(50);
-    check(&[throttled], "0 spinning at 21s");
+    check(&[throttled], "0 spinning at 11s");
 }
 
 #[test]
 fn a_pause_that_is_charged_as_cpu_time_counts_as_one_round() {
     let worker = late(Kind::Traffic, Runnable).using(60_000);
-    assert_eq!(Process::new(&[worker]).run(3), "none");
+    assert_eq!(Process::new(&[worker]).run(2), "none");
 }
 
 #[test]

@@ -148,8 +148,10 @@ impl Passwords {
             let Some(check) = self.next() else { return };
             let begun = Instant::now();
             // Tenants supply the hashes. A panic of a library must not end the checks of all others.
-            let is_right = std::panic::catch_unwind(|| hash::matches(&check.password, &check.hash))
-                .unwrap_or(false);
+            let compare =
+                || std::panic::catch_unwind(|| hash::matches(&check.password, &check.hash));
+            // Otherwise, the watchdog would assume that a blocked worker waits for this thread.
+            let is_right = api_progress::waiting(compare).unwrap_or(false);
             let took = begun.elapsed();
             self.events.count(Event::PasswordChecked);
             check

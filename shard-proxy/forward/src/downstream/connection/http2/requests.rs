@@ -125,12 +125,12 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
                     self.become_mixed(index, mixed);
                 }
             }
+            // A round of costly requests can keep the worker from its timers for seconds.
+            api_progress::beat();
             if turn_end.is_some_and(|end| Instant::now() >= end) {
                 break;
             }
         }
-        // A few such rounds of costly requests can keep the worker from its timers for seconds.
-        api_progress::beat();
         let mut woken = lock(&self.woken);
         if self.round.is_empty() && woken.slots.is_empty() {
             woken.connection = Some(cx.waker().clone());
