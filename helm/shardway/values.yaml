@@ -136,6 +136,9 @@ pool:
   # Longest time that your load balancers need to add or remove a target, in seconds. Updates, evictions and moves wait for it. 0: a new
   # shard with Gateways waits 10 s, which is enough without health checks. The installation guide lists values for clouds.
   loadBalancerDelaySeconds: 0
+  # Longest time for which updates and drains wait for a Gateway whose EndpointSlices cannot be written, in seconds. Set it if tenants can
+  # refuse these writes, for example with a policy in their namespace. 0: no limit.
+  staleEndpointsWaitSeconds: 0
   # Allowed: a ClientPolicy can turn HTTP/3 on. Your load balancer must support TCP and UDP on one port of a Service. Empty: Forbidden.
   http3: ""
   # Listed: the filter ExternalAuth copies only the headers in allowedResponseHeaders, as Gateway API v1.7.1 requires.

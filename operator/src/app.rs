@@ -8,7 +8,9 @@ use anyhow::Context;
 use api::PoolKey;
 use api_telemetry::task;
 use operator_consensus::Log;
-use operator_infrastructure::{PoolController, PortList, ServiceController, WorkloadScaler};
+use operator_infrastructure::{
+    OwnWrites, PoolController, PortList, ServiceController, WorkloadScaler,
+};
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
     Backups, GatewayServices, Output, Parts, Pipeline, ReplicatedState, Sink, handover, rollout,
@@ -70,8 +72,14 @@ impl App {
 
         // Identity: certificates of this replica.
         let source = Opened::open(&config).await?;
-        let client = source.client();
         let pool = config.pool_key()?;
+        let own_writes = source.client().zip(pool.clone()).map(|(client, pool)| {
+            OwnWrites::start(client, pool, config.pod_name.as_deref().unwrap_or_default())
+        });
+        let client = own_writes
+            .as_ref()
+            .map(OwnWrites::client)
+            .or(source.client());
         if let (Some(client), Some(pool), Some(set)) = (&client, &pool, config.stateful_set()) {
             let created = owner_refs::Created {
                 secrets: vec![config.object_name("ca")],
@@ -134,7 +142,9 @@ impl App {
         let records = source.records();
         let api_server = source.api_server().cloned();
         let services = match (&api_server, &pool) {
-            (Some(server), Some(pool)) => Some(services(server, &config, pool)?),
+            (Some(server), Some(pool)) => {
+                Some(services(server, &config, pool)?.with_own_writes(own_writes))
+            }
             _ => None,
         };
         let service_metrics = services.as_ref().map(GatewayServices::metrics);
@@ -182,7 +192,7 @@ impl App {
 
         let divergences = Arc::default();
         let (replicas, data) = (Arc::clone(&state.replicas), config.data.clone());
-        task::spawn(
+        task::spawn_loop(
             "replicas",
             replica::monitor::run(Arc::clone(&node), replicas, data, Arc::clone(&divergences)),
         );
@@ -234,18 +244,18 @@ impl App {
 
         tracing::info!(admin = %admin_address, stream = %stream_address, privileged_below, "operator started");
         let answer = move |path: &str, query: &str| admin_api.answer(path, query);
-        task::spawn(
+        task::spawn_loop(
             "admin",
             api_telemetry::admin::serve_with_actions(admin, answer, Some(Arc::new(actions))),
         );
         let raft = Arc::clone(&node);
-        task::spawn(
+        task::spawn_loop(
             "heartbeats",
             distributor
                 .clone()
                 .send_heartbeats(move || raft.state_age()),
         );
-        task::spawn(
+        task::spawn_loop(
             "statuses",
             save_statuses(Arc::clone(&statuses), sink.clone()),
         );
@@ -370,7 +380,8 @@ fn services(
     );
     let workloads = WorkloadScaler::start(service_controller.tenants(), &replica);
     let port_list = config.port_list.as_deref();
-    let port_list = port_list.map(|name| PortList::start(&pool.namespace, name));
+    let port_list =
+        port_list.map(|name| PortList::start(&pool.namespace, name, config.port_list_auto));
     let services = GatewayServices::new(
         service_controller,
         observed,

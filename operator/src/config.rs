@@ -243,6 +243,11 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_PORT_LIST", value_name = "NAME")]
     pub(crate) port_list: Option<String>,
 
+    /// With --port-list: whether the list stays empty in a cluster with the Amazon VPC CNI, which
+    /// supports port ranges, but only few rules
+    #[arg(long, env = "SHARDWAY_PORT_LIST_AUTO", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    pub(crate) port_list_auto: bool,
+
     /// With --pool: addresses that routes must not reach, besides those of the operator and the shards, comma-separated: IP,
     /// IP:PORT, CIDR, NAME or NAME:PORT
     #[arg(

@@ -90,6 +90,11 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 600))]
     pub load_balancer_delay_seconds: Option<i32>,
+    /// Longest time for which updates, scale-ins and drains wait for a Gateway whose EndpointSlices cannot be written, in seconds, at least
+    /// 1; default: no limit. After this time, that Gateway loses each shard that is replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub stale_endpoints_wait_seconds: Option<i32>,
     /// Whether a ClientPolicy can turn HTTP/3 on: Forbidden (default) or Allowed. The Service of such a Gateway has a TCP and a UDP port
     /// with one number. A load balancer that does not support this can stop serving both.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -155,6 +160,12 @@ impl ShardPoolSpec {
     /// `formatLevel`, if it is set.
     pub fn format_level(&self) -> Option<u32> {
         Some(self.format_level?.max(1).unsigned_abs())
+    }
+
+    /// `staleEndpointsWaitSeconds`, if it is set.
+    pub fn stale_endpoints_wait(&self) -> Option<Duration> {
+        let seconds = self.stale_endpoints_wait_seconds?.max(1);
+        Some(Duration::from_secs(seconds.unsigned_abs().into()))
     }
 
     /// `loadBalancerDelaySeconds`, if it is set.

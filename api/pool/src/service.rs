@@ -22,7 +22,7 @@ pub struct ServiceSettings {
     /// Type of the Service: LoadBalancer (default), ClusterIP or NodePort.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
-    /// Class of the load balancer; default: that of the cluster. Only with type LoadBalancer.
+    /// Class of the load balancer; default: that of the cluster. Only with type LoadBalancer. A change replaces the Service, and so its address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 316))]
     pub load_balancer_class: Option<String>,

@@ -133,6 +133,9 @@ spec:
             {{- with include "shardway.portList" . }}
             - name: SHARDWAY_PORT_LIST
               value: {{ . }}
+            {{- /* `helm template` cannot see the APIs of the cluster, so the operator checks them too. */}}
+            - name: SHARDWAY_PORT_LIST_AUTO
+              value: {{ eq (toString (dig "listPorts" "auto" $.Values.networkPolicy)) "auto" | quote }}
             {{- end }}
             {{- if $hasEtcd }}
             - name: SHARDWAY_STORE

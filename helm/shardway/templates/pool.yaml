@@ -31,7 +31,7 @@ spec:
   shards: {{ . }}
   {{- end }}
   shardsPerGateway: {{ .Values.pool.shardsPerGateway }}
-  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "workers" "loadBalancerDelaySeconds" "http3" "externalAuthHeaders" "formatLevel" "rollout" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
+  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "workers" "loadBalancerDelaySeconds" "staleEndpointsWaitSeconds" "http3" "externalAuthHeaders" "formatLevel" "rollout" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
   {{- with get $.Values.pool $field }}
   {{ $field }}:
     {{- toYaml . | nindent 4 }}

@@ -27,7 +27,7 @@ impl Pipeline {
         let settings_changed = self
             .services
             .as_mut()
-            .is_some_and(|services| services.set_settings(&spec.service));
+            .is_some_and(|services| services.set_settings(spec));
         if settings_changed {
             self.mark_all_services_stale();
         }

@@ -31,6 +31,8 @@ pub struct Overview {
     pub(crate) committing_since: Option<Instant>,
     /// Why the last plan could not be applied.
     pub(crate) faulty_plan: Option<String>,
+    /// The writes to the API server that fail, unless the status of a Gateway reports them.
+    pub(crate) failing_writes: Vec<String>,
     /// Whether this leader waits for `shardway restore`.
     pub(crate) awaits_backup: bool,
     /// Shards from a lost history that the leader has not answered yet.
@@ -92,7 +94,8 @@ impl Overview {
         let backup = self.awaits_backup.then(|| "the operator has no state and waits for `shardway restore`; without a backup, remove --await-restore".into());
         let lost = self.lost_shards.iter().map(|shard| format!("{shard} serves a lost history and gets no changes; the leader repairs it when it has read all objects, or after 2 minutes"));
         let levels = self.levels.iter().flat_map(|levels| &levels.problems);
-        let others = self.stuck.problems.iter().chain(levels).cloned();
+        let others = self.stuck.problems.iter().chain(levels);
+        let others = others.chain(&self.failing_writes).cloned();
         commit
             .into_iter()
             .chain(faulty)
@@ -106,6 +109,7 @@ impl Overview {
     pub(crate) fn stop_leading(&mut self) {
         (self.pool, self.health, self.levels, self.faulty_plan) = (None, None, None, None);
         (self.stuck, self.lost_shards, self.external_auth) = Default::default();
+        self.failing_writes.clear();
     }
 }
 

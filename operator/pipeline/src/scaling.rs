@@ -8,6 +8,7 @@ use operator_scaling::ShardReports;
 
 use crate::pipeline::{Pipeline, unix_time};
 use crate::proposer::Cause;
+use crate::services::GatewayServices;
 
 /// An older report counts as missing.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(5);
@@ -68,6 +69,8 @@ impl Pipeline {
         overview.omitted_rates =
             self.planner.recent_requests().omitted() + self.planner.recent_responses().omitted();
         overview.moving = self.planner.moving();
+        let services = self.services.iter();
+        overview.failing_writes = services.flat_map(GatewayServices::failing_writes).collect();
         let health = overview.health.get_or_insert_default();
         health.reporting_shards = reports.len();
         health.busiest_shard_cpu = reports

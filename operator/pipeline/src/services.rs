@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::condition::Reason;
 use api::wake::{WakeAction, Workload};
@@ -12,7 +13,7 @@ use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
-    BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService,
+    BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService, OwnWrites,
     PoolController, PoolPods, PoolSpec, PortList, RequestedAddress, ServiceController,
     ServiceSettings, WorkloadScaler, service_type,
 };
@@ -33,11 +34,14 @@ pub struct GatewayServices {
     backend_services: BackendServices,
     class_finalizers: Option<ClassFinalizers>,
     port_list: Option<PortList>,
+    own_writes: Option<OwnWrites>,
     /// Whether this leader has published every Gateway.
     is_complete: bool,
     pool: watch::Receiver<Option<PoolSpec>>,
     /// Settings of Services, which a Gateway can override.
     settings: ServiceSettings,
+    /// `staleEndpointsWaitSeconds` of the pool.
+    stale_wait: Option<Duration>,
     /// The Services and endpoints that exist.
     observed: BTreeMap<GatewayKey, ObservedService>,
     /// Gateways whose desired Service may differ from the published one.
@@ -76,8 +80,10 @@ impl GatewayServices {
             workloads,
             class_finalizers,
             port_list: None,
+            own_writes: None,
             is_complete: false,
             settings: ServiceSettings::default(),
+            stale_wait: None,
             observed: BTreeMap::new(),
             confirmations: BTreeMap::new(),
             stale: BTreeSet::new(),
@@ -90,6 +96,11 @@ impl GatewayServices {
     /// Also keeps the target ports of the Gateways in this list.
     pub fn with_port_list(self, port_list: Option<PortList>) -> Self {
         Self { port_list, ..self }
+    }
+
+    /// Also reports the failed writes of this replica's own objects.
+    pub fn with_own_writes(self, own_writes: Option<OwnWrites>) -> Self {
+        Self { own_writes, ..self }
     }
 
     /// Metrics of the writes.
@@ -139,11 +150,18 @@ impl GatewayServices {
     pub(crate) fn publish_failures(&self) {
         let of_classes = self.class_finalizers.iter();
         let of_classes = of_classes.flat_map(ClassFinalizers::failures);
-        let of_ports = self.port_list.as_ref().and_then(PortList::failure);
-        let failures = of_classes
-            .chain(of_ports)
+        let own = self.own_writes.iter().flat_map(OwnWrites::failures);
+        let failures = own
+            .chain(of_classes)
+            .chain(self.port_list.iter().flat_map(PortList::failures))
+            .chain(self.workloads.failures())
             .chain(self.backend_services.failures());
         self.pool_controller.set_failures(failures.collect());
+    }
+
+    /// The failed writes that no Gateway reports.
+    pub(crate) fn failing_writes(&self) -> Vec<String> {
+        self.pool_controller.failing_writes()
     }
 
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
@@ -191,9 +209,11 @@ impl GatewayServices {
     }
 
     /// The settings of Services changed: every Gateway is stale. Returns whether they did.
-    pub(crate) fn set_settings(&mut self, settings: &ServiceSettings) -> bool {
-        let is_changed = self.settings != *settings;
-        self.settings.clone_from(settings);
+    pub(crate) fn set_settings(&mut self, pool: &PoolSpec) -> bool {
+        let is_changed =
+            self.settings != pool.service || self.stale_wait != pool.stale_endpoints_wait;
+        self.settings.clone_from(&pool.service);
+        self.stale_wait = pool.stale_endpoints_wait;
         is_changed
     }
 
@@ -220,6 +240,9 @@ impl GatewayServices {
         self.is_complete = false;
         if let Some(list) = &self.port_list {
             list.lead(client.clone());
+        }
+        if let Some(own_writes) = &self.own_writes {
+            own_writes.lead(client.is_some());
         }
         self.workloads.lead(client);
     }
@@ -280,7 +303,10 @@ impl GatewayServices {
                 continue;
             };
             let desired = with_endpoints(
-                settings,
+                DesiredService {
+                    stale_wait: self.stale_wait,
+                    ..settings
+                },
                 planner,
                 committed,
                 self.confirmations.get(&gateway),
@@ -428,6 +454,7 @@ impl GatewayServices {
             annotations: infrastructure.annotations.clone(),
             addresses,
             settings,
+            stale_wait: None,
         })
     }
 }

@@ -59,7 +59,7 @@ pub struct GatewayFacts {
     pub has_service: bool,
     /// Which shards have acknowledged `propagated`.
     pub shards: Coverage,
-    /// Shards that have no contact with the operator, and are not withdrawn from the EndpointSlices.
+    /// Shards that have no contact with the operator, and are stuck or not withdrawn from the EndpointSlices.
     pub unreachable: Vec<ShardId>,
     /// The written condition `Programmed`, while a new leader does not know these shards.
     pub inherited: Option<Value>,

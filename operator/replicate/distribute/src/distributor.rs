@@ -112,7 +112,7 @@ pub fn start(
         metrics: Arc::default(),
     };
     let task = Task::new(config, snapshot, activate, reports, &distributor);
-    api_telemetry::task::spawn("distributor", task.run(receiver, leading));
+    api_telemetry::task::spawn_loop("distributor", task.run(receiver, leading));
     distributor
 }
 

@@ -21,6 +21,8 @@ use crate::rollout::{Effect, Rollout};
 const ACTIVATIONS_MAX: usize = 32;
 /// Pause between warnings about rollouts that wait. A cold start has thousands of them, and the status of each Gateway reports its own.
 const WARNING_PAUSE: Duration = Duration::from_secs(1);
+/// Longest usual time between two steps of the leader. The rest of a longer one is a stall.
+const STEP_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
 /// Activations, one revision for each Gateway.
 pub(crate) type Activations = Vec<(GatewayKey, Revision)>;
@@ -36,6 +38,7 @@ pub(crate) struct Leader {
     /// The next activations continue after this Gateway.
     last_activated: Option<GatewayKey>,
     next_warning_at: Duration,
+    last_step_at: Duration,
     reports: mpsc::Sender<RolloutReport>,
     metrics: Arc<Metrics>,
 }
@@ -57,6 +60,7 @@ impl Leader {
             activations: BTreeMap::new(),
             last_activated: None,
             next_warning_at: now,
+            last_step_at: now,
             reports,
             metrics,
         };
@@ -235,6 +239,10 @@ impl Leader {
     }
 
     async fn execute(&mut self, effects: Vec<Effect>, now: Duration) {
+        if let Some(gap) = now.checked_sub(self.last_step_at + STEP_INTERVAL_MAX) {
+            self.rollout.stalled(gap, now);
+        }
+        self.last_step_at = self.last_step_at.max(now);
         let endpoints = self
             .rollout
             .endpoint_reports(now)

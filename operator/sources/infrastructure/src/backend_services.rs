@@ -1,7 +1,6 @@
 //! Writes a headless Service for each XBackend with a selector, so that Kubernetes finds its pods. Kubernetes deletes it with its owner.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use api::{EXPERIMENTAL_GROUP, MANAGED_BY_LABEL, ObjectKey, TenantDirectory, TenantId};
@@ -9,12 +8,12 @@ use k8s_openapi::api::core::v1::{ObjectReference, Service, ServicePort, ServiceS
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::Client;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::failures::{FailedWrite, Failures};
+use crate::failures::FailedWrite;
 use crate::requests::{Failure, apply};
+use crate::shared_failures::SharedFailures;
 use crate::tasks::Tasks;
 
 /// Pause after each write: at most 20 per second.
@@ -42,7 +41,7 @@ pub struct BackendService {
 /// A handle of the task, which stops when the handle is dropped.
 pub struct BackendServices {
     work: watch::Sender<Work>,
-    failures: Arc<Mutex<Failures<BackendService>>>,
+    failures: SharedFailures<BackendService>,
     _tasks: Tasks,
 }
 
@@ -58,11 +57,8 @@ impl BackendServices {
     pub fn start(tenants: TenantDirectory) -> Self {
         let (work, receiver) = watch::channel(Work::default());
         let mut tasks = Tasks::default();
-        let failures = Arc::default();
-        tasks.spawn(
-            "backend services",
-            run(receiver, tenants, Arc::clone(&failures)),
-        );
+        let failures = SharedFailures::default();
+        tasks.spawn("backend services", run(receiver, tenants, failures.clone()));
         Self {
             work,
             failures,
@@ -85,19 +81,16 @@ impl BackendServices {
 
     /// Returns the writes that keep failing.
     pub fn failures(&self) -> Vec<FailedWrite> {
-        let failures = self.failures.lock();
-        let failed = failures.problems().map(|(service, problem)| FailedWrite {
-            message: problem.message.clone(),
-            owner: Some(ObjectReference {
+        self.failures.failed(|service| {
+            Some(ObjectReference {
                 api_version: Some(format!("{EXPERIMENTAL_GROUP}/v1alpha1")),
                 kind: Some(service.owner.kind.to_string()),
                 namespace: Some(service.owner.namespace.to_string()),
                 name: Some(service.owner.name.to_string()),
                 uid: Some(service.uid.clone()),
                 ..ObjectReference::default()
-            }),
-        });
-        failed.collect()
+            })
+        })
     }
 }
 
@@ -105,7 +98,7 @@ impl BackendServices {
 async fn run(
     mut work: watch::Receiver<Work>,
     tenants: TenantDirectory,
-    failures: Arc<Mutex<Failures<BackendService>>>,
+    failures: SharedFailures<BackendService>,
 ) {
     let mut tried: BTreeMap<BackendService, Option<Instant>> = BTreeMap::new();
     let mut client = None;
@@ -119,9 +112,7 @@ async fn run(
                 .iter()
                 .map(|service| (service.clone(), tried.get(service).copied().flatten()))
                 .collect();
-            failures
-                .lock()
-                .retain(|service| tried.contains_key(service));
+            failures.retain(|service| tried.contains_key(service));
         }
         let mut due: Vec<_> = tried
             .iter_mut()
@@ -140,14 +131,9 @@ async fn run(
             continue;
         };
         for (service, tried_at) in round.into_values() {
-            let began = Instant::now().into_std();
-            if let Err(failure) = write(client, service).await {
+            let write = write(client, service);
+            if let Err(failure) = failures.attempt(service.clone(), write).await {
                 tracing::warn!(object = %service.owner, error = failure.error, "cannot write the Service of a backend; retrying");
-                failures
-                    .lock()
-                    .record(service.clone(), &failure, began, Instant::now().into_std());
-            } else {
-                failures.lock().remove(service);
             }
             *tried_at = Some(Instant::now());
             tokio::time::sleep(PAUSE).await;

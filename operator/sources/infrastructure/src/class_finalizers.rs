@@ -3,18 +3,17 @@
 //! Source: gateway-api v1 `GatewayClassFinalizerGatewaysExist`.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryFutureExt;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt};
-use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
-use crate::failures::{FailedWrite, Failures};
+use crate::failures::FailedWrite;
 use crate::requests::{Failure, with_timeout};
+use crate::shared_failures::SharedFailures;
 use crate::tasks::Tasks;
 
 const FINALIZER: &str = "gateway-exists-finalizer.gateway.networking.k8s.io";
@@ -24,7 +23,7 @@ const INTERVAL: Duration = Duration::from_secs(30);
 /// A handle of the task, which stops when the handle is dropped.
 pub struct ClassFinalizers {
     inputs: watch::Sender<Inputs>,
-    failures: Arc<Mutex<Failures<String>>>,
+    failures: SharedFailures<String>,
     _tasks: Tasks,
 }
 
@@ -40,8 +39,8 @@ impl ClassFinalizers {
     pub fn start() -> Self {
         let (inputs, receiver) = watch::channel(Inputs::default());
         let mut tasks = Tasks::default();
-        let failures = Arc::default();
-        tasks.spawn("class finalizers", run(receiver, Arc::clone(&failures)));
+        let failures = SharedFailures::default();
+        tasks.spawn("class finalizers", run(receiver, failures.clone()));
         Self {
             inputs,
             failures,
@@ -64,35 +63,25 @@ impl ClassFinalizers {
 
     /// Returns the writes that keep failing.
     pub fn failures(&self) -> Vec<FailedWrite> {
-        let failures = self.failures.lock();
-        let problems = failures.problems();
-        problems
-            .map(|(_, problem)| FailedWrite::new(&problem.message))
-            .collect()
+        self.failures.failed(|_| None)
     }
 }
 
-async fn run(mut inputs: watch::Receiver<Inputs>, failures: Arc<Mutex<Failures<String>>>) {
+async fn run(mut inputs: watch::Receiver<Inputs>, failures: SharedFailures<String>) {
     while let Ok(Ok(())) | Err(_) = tokio::time::timeout(INTERVAL, inputs.changed()).await {
         let Inputs { client, is_used } = inputs.borrow_and_update().clone();
-        failures.lock().retain(|class| is_used.contains_key(class));
+        failures.retain(|class| is_used.contains_key(class));
         let Some(client) = client else { continue };
         for (class, is_used) in is_used {
-            let began = Instant::now().into_std();
-            let Err(failure) = write(&client, &class, is_used).await else {
-                failures.lock().remove(&class);
-                continue;
-            };
-            tracing::warn!(
-                class,
-                error = failure.error,
-                "cannot write the finalizer of a GatewayClass; retrying"
-            );
-            let failure =
-                failure.during(format_args!("write the finalizer of GatewayClass {class}"));
-            failures
-                .lock()
-                .record(class, &failure, began, Instant::now().into_std());
+            let action = format!("write the finalizer of GatewayClass {class}");
+            let write = write(&client, &class, is_used).map_err(|failure| failure.during(action));
+            if let Err(failure) = failures.attempt(class.clone(), write).await {
+                tracing::warn!(
+                    class,
+                    error = failure.error,
+                    "cannot write the finalizer of a GatewayClass; retrying"
+                );
+            }
         }
     }
 }

@@ -46,7 +46,8 @@ impl Lane {
 pub(crate) enum Write {
     ApplyService(Box<Service>, Option<String>),
     ApplySlice(Box<EndpointSlice>, Option<String>),
-    DeleteService(ObjectRef, String),
+    /// With the Service that will replace it, if any.
+    DeleteService(ObjectRef, String, Option<Box<Service>>),
     /// A slice with endpoints is emptied if it stays, for a refusal or a finalizer.
     DeleteSlice {
         slice: ObjectRef,
@@ -121,14 +122,14 @@ impl ClusterState {
             if discriminant(&old) != discriminant(&desired) {
                 // The writes that have failed are no longer wanted.
                 for lane in Lane::ALL {
-                    self.set_succeeded(lane, &service);
+                    self.clear_failure(lane, &service);
                 }
             }
             for shard in old.shards() {
                 self.services_by_shard.remove(&shard, &service);
             }
         } else if matches!(desired, Desired::Service(_)) {
-            self.attempts.begin(&service);
+            self.attempts.mark_untried(&service);
         }
         for shard in desired.shards() {
             self.services_by_shard.insert(shard, service.clone());
@@ -388,11 +389,27 @@ impl ClusterState {
     }
 }
 
+/// The Service that a slice belongs to. Its name decides, because another writer can change a label.
 fn service_of(slice: &EndpointSlice) -> ObjectRef {
-    let labels = slice.metadata.labels.as_ref();
-    let name = labels.and_then(|labels| labels.get(api::SERVICE_NAME_LABEL));
-    let namespace = slice.metadata.namespace.as_deref().unwrap_or_default();
-    ObjectRef::new(namespace, name.map_or("", String::as_str))
+    let ObjectRef { namespace, name } = ObjectRef::of(&slice.metadata);
+    let is_named_after = |service: &&str| {
+        let has_name =
+            |family| (0..SLICES_MAX).any(|number| slice_name(service, family, number) == name);
+        has_name(Family::V4) || has_name(Family::V6)
+    };
+    let by_name = name.rsplit_once("-v").map(|(service, _)| service);
+    let by_label = || {
+        Some(
+            slice
+                .metadata
+                .labels
+                .as_ref()?
+                .get(api::SERVICE_NAME_LABEL)?
+                .as_str(),
+        )
+    };
+    let service = by_name.filter(is_named_after).or_else(by_label);
+    ObjectRef::new(&namespace, service.unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! The desired state of a Gateway's Service and EndpointSlices. [pure]
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use api::{GatewayKey, PortKey, ShardId};
 use api_pool::ServiceSettings;
@@ -32,6 +33,8 @@ pub struct DesiredService {
     pub addresses: Vec<RequestedAddress>,
     /// Settings of the Service.
     pub settings: ServiceSettings,
+    /// How long the pool waits for slices that cannot be written; `None` without a limit.
+    pub stale_wait: Option<Duration>,
 }
 
 /// An entry of a Gateway's `spec.addresses`.

@@ -42,6 +42,8 @@ pub(crate) struct Failures<K>(BTreeMap<K, Failing>);
 struct Failing {
     /// Start of the first failed attempt.
     since: Instant,
+    /// End of the last failed attempt.
+    last_at: Instant,
     /// `None` until the failure is reported.
     problem: Option<Problem>,
 }
@@ -63,8 +65,10 @@ impl<K: Ord> Failures<K> {
     ) -> bool {
         let failing = self.0.entry(key).or_insert(Failing {
             since: began,
+            last_at: now,
             problem: None,
         });
+        failing.last_at = now;
         let has_lasted = now >= failing.since + REPORT_AFTER;
         if failure.refusal.is_some() || has_lasted || failing.problem.is_some() {
             let end = failure.error.floor_char_boundary(MESSAGE_BYTES_MAX);
@@ -83,6 +87,11 @@ impl<K: Ord> Failures<K> {
 
     pub(crate) fn retain(&mut self, keep: impl Fn(&K) -> bool) {
         self.0.retain(|key, _| keep(key));
+    }
+
+    /// Forgets the writes that were not tried again for this time.
+    pub(crate) fn expire(&mut self, after: Duration, now: Instant) {
+        self.0.retain(|_, failing| now < failing.last_at + after);
     }
 
     /// Whether the last attempt has failed, also if that is not reported yet.

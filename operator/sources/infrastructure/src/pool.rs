@@ -3,6 +3,7 @@
 mod controller;
 mod events;
 mod gates;
+mod own_writes;
 mod pods;
 mod reconciler;
 mod retries;
@@ -14,6 +15,7 @@ mod timers;
 mod update_order;
 
 pub use controller::PoolController;
+pub use own_writes::OwnWrites;
 pub use stateful_set::PodSettings;
 pub(crate) use stateful_set::shard_objects;
 pub use status::PoolSpec;

@@ -9,41 +9,43 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use api::condition::Reason;
-use api::{PortKey, Transport};
+use api::{Backoff, PortKey, Transport};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::names;
+use futures::TryFutureExt;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::networking::v1::{
     NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPort,
 };
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::{Patch, PatchParams};
-use kube::runtime::events::{Event, EventType, Recorder};
 use kube::{Api, Client, Resource};
-use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
-use crate::failures::{FailedWrite, Failures};
+use crate::failures::FailedWrite;
 use crate::requests::{FIELD_MANAGER, Failure, with_timeout};
+use crate::shared_failures::SharedFailures;
 use crate::tasks::Tasks;
 
 /// Maximum length of the list. Cilium has room for about 16,000 rules for each pod.
 const PORTS_MAX: usize = 4000;
 /// Shortest time between two writes. Each one makes the network plugin compile the rules again.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Interval at which a failed write is repeated, and the changes of other clients are corrected.
+/// Interval at which the changes of other clients are corrected.
 const INTERVAL: Duration = Duration::from_secs(30);
-/// Characters of a failure in an Event, whose note has at most 1,024 bytes.
-const NOTE_CHARS_MAX: usize = 250;
+/// Delays after failures.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), INTERVAL);
+/// The API of the Amazon VPC CNI. Its agent supports ranges, but only 24 entries for a source, so a
+/// list could displace the ranges.
+const AMAZON_CNI_API: &str = "networking.k8s.aws/v1alpha1";
 
 /// A handle of the task that writes the list. The task stops when the handle is dropped.
 pub struct PortList {
     inputs: watch::Sender<Inputs>,
     unlisted: Arc<Unlisted>,
-    failures: Arc<Mutex<Failures<()>>>,
+    failures: SharedFailures<()>,
+    policy: ObjectReference,
     _tasks: Tasks,
 }
 
@@ -62,23 +64,32 @@ struct Unlisted(AtomicUsize);
 
 impl PortList {
     /// Starts the task for the NetworkPolicy `name`. It writes nothing before [`PortList::lead`].
-    pub fn start(namespace: &str, name: &str) -> Self {
+    ///
+    /// If `is_automatic`, the list stays empty in a cluster whose network plugin it would harm.
+    pub fn start(namespace: &str, name: &str, is_automatic: bool) -> Self {
         let (inputs, receiver) = watch::channel(Inputs::default());
         let unlisted = Arc::new(Unlisted::default());
-        let failures = Arc::default();
+        let failures = SharedFailures::default();
         let writer = Writer {
-            failures: Arc::clone(&failures),
+            is_wanted: (!is_automatic).then_some(true),
             namespace: namespace.into(),
             name: name.into(),
             unlisted: Arc::clone(&unlisted),
             listed: BTreeSet::new(),
         };
         let mut tasks = Tasks::default();
-        tasks.spawn("port list", writer.run(receiver));
+        tasks.spawn("port list", writer.run(receiver, failures.clone()));
         Self {
             inputs,
             unlisted,
             failures,
+            policy: ObjectReference {
+                api_version: Some(NetworkPolicy::api_version(&()).into()),
+                kind: Some(NetworkPolicy::kind(&()).into()),
+                namespace: Some(namespace.into()),
+                name: Some(name.into()),
+                ..ObjectReference::default()
+            },
             _tasks: tasks,
         }
     }
@@ -101,10 +112,8 @@ impl PortList {
     }
 
     /// Returns the write if it keeps failing.
-    pub fn failure(&self) -> Option<FailedWrite> {
-        Some(FailedWrite::new(
-            &self.failures.lock().problem(&())?.message,
-        ))
+    pub fn failures(&self) -> Vec<FailedWrite> {
+        self.failures.failed(|()| Some(self.policy.clone()))
     }
 
     /// The metric of the ports that the policy lacks.
@@ -124,14 +133,16 @@ struct Writer {
     namespace: String,
     name: String,
     unlisted: Arc<Unlisted>,
-    failures: Arc<Mutex<Failures<()>>>,
+    /// Whether the cluster gets a list; `None` until its network plugin is known.
+    is_wanted: Option<bool>,
     /// The ports in the policy at its last read or write.
     listed: BTreeSet<PortKey>,
 }
 
 impl Writer {
-    async fn run(mut self, mut inputs: watch::Receiver<Inputs>) {
-        while let Ok(Ok(())) | Err(_) = tokio::time::timeout(INTERVAL, inputs.changed()).await {
+    async fn run(mut self, mut inputs: watch::Receiver<Inputs>, failures: SharedFailures<()>) {
+        let (mut wait, mut failures_in_row) = (INTERVAL, 0);
+        while let Ok(Ok(())) | Err(_) = tokio::time::timeout(wait, inputs.changed()).await {
             let Inputs {
                 client,
                 ports,
@@ -139,24 +150,26 @@ impl Writer {
             } = inputs.borrow_and_update().clone();
             let Some(client) = client else {
                 self.unlisted.0.store(0, Ordering::Relaxed);
-                self.failures.lock().remove(&());
+                failures.retain(|()| false);
+                (wait, failures_in_row) = (INTERVAL, 0);
                 continue;
             };
-            let began = Instant::now().into_std();
-            let result = Box::pin(self.write(&client, &ports, is_complete)).await;
-            let unlisted = ports.difference(&self.listed).count();
-            self.unlisted.0.store(unlisted, Ordering::Relaxed);
-            if let Err(failure) = result {
-                Box::pin(self.report(client, &failure.error)).await;
-                let action = format!("write NetworkPolicy {}/{}", self.namespace, self.name);
-                self.failures.lock().record(
-                    (),
-                    &failure.during(action),
-                    began,
-                    Instant::now().into_std(),
+            let action = format!("write NetworkPolicy {}/{}", self.namespace, self.name);
+            let write = self.write(&client, &ports, is_complete);
+            let write = Box::pin(write.map_err(|failure| failure.during(action)));
+            if let Err(failure) = failures.attempt((), write).await {
+                tracing::warn!(
+                    error = failure.error,
+                    "cannot list the target ports in a NetworkPolicy; retrying"
                 );
+                wait = BACKOFF.delay(failures_in_row).max(failure.retry_after);
+                failures_in_row = failures_in_row.saturating_add(1);
             } else {
-                self.failures.lock().remove(&());
+                (wait, failures_in_row) = (INTERVAL, 0);
+            }
+            if self.is_wanted != Some(false) {
+                let unlisted = ports.difference(&self.listed).count();
+                self.unlisted.0.store(unlisted, Ordering::Relaxed);
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -172,7 +185,14 @@ impl Writer {
         let policy = with_timeout(api.get(&self.name)).await?;
         let current = policy.spec.and_then(|spec| spec.ingress);
         self.listed = current.iter().flatten().flat_map(ports_of).collect();
-        let selected = select(ports, &self.listed, is_complete);
+        if self.is_wanted.is_none() {
+            self.is_wanted = Some(!has_api(client, AMAZON_CNI_API).await?);
+        }
+        let selected = if self.is_wanted == Some(true) {
+            select(ports, &self.listed, is_complete)
+        } else {
+            BTreeSet::new()
+        };
         let desired = rules(&selected);
         if desired != current {
             let params = PatchParams {
@@ -186,32 +206,17 @@ impl Writer {
         }
         Ok(())
     }
+}
 
-    async fn report(&self, client: Client, error: &str) {
-        tracing::warn!(
-            policy = self.name,
-            error,
-            "cannot list the target ports in a NetworkPolicy; retrying"
-        );
-        let policy = ObjectReference {
-            api_version: Some(NetworkPolicy::api_version(&()).into()),
-            kind: Some(NetworkPolicy::kind(&()).into()),
-            namespace: Some(self.namespace.clone()),
-            name: Some(self.name.clone()),
-            ..ObjectReference::default()
-        };
-        let event = Event {
-            type_: EventType::Warning,
-            reason: Reason::WriteFailed.to_string(),
-            note: Some(error.chars().take(NOTE_CHARS_MAX).collect()),
-            action: "ListPorts".into(),
-            secondary: None,
-        };
-        let recorder = Recorder::new(client, FIELD_MANAGER.into());
-        if let Err(failure) = with_timeout(recorder.publish(&event, &policy)).await {
-            tracing::debug!(error = failure.error, "cannot write a Kubernetes Event");
+async fn has_api(client: &Client, api_version: &str) -> Result<bool, Failure> {
+    let discovery = async {
+        match client.list_api_group_resources(api_version).await {
+            Ok(_) => Ok(true),
+            Err(kube::Error::Api(status)) if status.code == 404 => Ok(false),
+            Err(error) => Err(error),
         }
-    }
+    };
+    with_timeout(discovery).await
 }
 
 /// Chooses at most [`PORTS_MAX`] ports. A new Gateway never displaces one that is `listed`.

@@ -18,6 +18,9 @@ use crate::store::ObjectRef;
 pub(crate) const FIELD_MANAGER: &str = "shardway";
 /// Interval between retries while another owner's object has the name. Our watches do not report its deletion.
 const NAME_TAKEN_RETRY: Duration = Duration::from_secs(30);
+/// The longest `Retry-After` that is followed. Any proxy on the way can send this header, and the
+/// EndpointSlices are stale meanwhile.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 
 /// A failed request.
 #[derive(Debug)]
@@ -137,7 +140,7 @@ fn timed_out() -> Failure {
     ))
 }
 
-fn failure(error: kube::Error) -> Failure {
+pub(crate) fn failure(error: kube::Error) -> Failure {
     let kube::Error::Api(status) = &error else {
         return Failure::temporary(api_telemetry::Chain(&error).to_string());
     };
@@ -153,6 +156,6 @@ fn failure(error: kube::Error) -> Failure {
     Failure {
         refusal,
         error: status.message.clone(),
-        retry_after: Duration::from_secs(u64::from(retry_after)),
+        retry_after: Duration::from_secs(retry_after.into()).min(RETRY_AFTER_MAX),
     }
 }

@@ -57,6 +57,7 @@ pub fn new_gateway(pool: &ShardPool, class: &str, namespace: &str, pods: &[Pod])
         labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
         addresses: Vec::new(),
+        stale_wait: None,
         settings: pool.spec.service.clone(),
     };
     let mut ips = shards.values().flat_map(|pod| &pod.ips);

@@ -90,11 +90,11 @@ pub(crate) struct StaleSlices {
     /// One of their Gateways, and why its slices are stale.
     pub(crate) message: String,
     /// The shards whose present pods get connections through them. A new pod would get none.
-    pub(crate) reached: BTreeSet<ShardId>,
-    /// Those of `reached` that are the only such shard of a slice.
-    pub(crate) last: BTreeSet<ShardId>,
+    pub(crate) serving_shards: BTreeSet<ShardId>,
+    /// Those of `serving_shards` that are the only such shard of a slice.
+    pub(crate) sole_shards: BTreeSet<ShardId>,
     /// The shards of their Gateways that a slice does not reach.
-    pub(crate) lacking: BTreeSet<ShardId>,
+    pub(crate) missing_shards: BTreeSet<ShardId>,
 }
 
 /// The pods of the shards, and what the objects of the Gateways mean for the pool.
@@ -104,7 +104,7 @@ pub struct PoolPods {
     pub(crate) pods: BTreeMap<ShardId, (ShardPod, SliceMembership)>,
     pub(crate) stale: Option<StaleSlices>,
     /// Whether `stale` covers all Gateways. A new leader must try their writes first.
-    pub(crate) is_compared: bool,
+    pub(crate) has_tried_all_slices: bool,
     /// The messages of the failed writes that no Gateway reports.
     pub(crate) failures: Vec<String>,
 }

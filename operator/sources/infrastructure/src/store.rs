@@ -40,6 +40,8 @@ pub(crate) struct ObjectStore<K> {
     watches: Vec<Option<String>>,
     /// Lists that are not complete yet, by watch.
     lists: BTreeMap<usize, Vec<K>>,
+    /// The objects that can be newer than an incomplete list.
+    updated_during_list: BTreeSet<ObjectRef>,
     /// Watches that have not completed a list yet.
     unsynced: BTreeSet<usize>,
     /// The [`fingerprint`] of each object that admission has changed in our last write.
@@ -62,6 +64,7 @@ impl<K: Resource + Clone> ObjectStore<K> {
         Self {
             objects: BTreeMap::new(),
             lists: BTreeMap::new(),
+            updated_during_list: BTreeSet::new(),
             unsynced: (0..watches.len()).collect(),
             watches,
             admitted: BTreeMap::new(),
@@ -136,12 +139,32 @@ impl<K: Resource + Clone> ObjectStore<K> {
             .collect();
         self.admitted
             .retain(|object, _| self.objects.contains_key(object));
-        changes.extend(list.into_iter().filter_map(|object| self.update(object)));
+        for object in list {
+            // After a restore of etcd, the stored version is from a lost history.
+            let key = ObjectRef::of(object.meta());
+            if let Some(stored) = self.objects.get_mut(&key)
+                && version(stored.meta()) > version(object.meta())
+                && !self.updated_during_list.contains(&key)
+            {
+                stored.meta_mut().resource_version = None;
+            }
+            changes.extend(self.store(object));
+        }
+        if self.lists.is_empty() {
+            self.updated_during_list.clear();
+        }
         changes
     }
 
     /// Stores the new version of an object. Ignores it if the stored version is not older.
-    pub(crate) fn update(&mut self, mut new: K) -> Option<Change<K>> {
+    pub(crate) fn update(&mut self, new: K) -> Option<Change<K>> {
+        if !self.lists.is_empty() {
+            self.updated_during_list.insert(ObjectRef::of(new.meta()));
+        }
+        self.store(new)
+    }
+
+    fn store(&mut self, mut new: K) -> Option<Change<K>> {
         let meta = new.meta_mut();
         // They are not used, and are often as large as the rest of the object.
         meta.managed_fields = None;
@@ -330,5 +353,20 @@ mod tests {
             names(&store.apply(0, Event::Delete(service("x", "2", 13)))),
             [("x", false)]
         );
+    }
+
+    #[test]
+    fn a_list_after_a_restore_of_etcd_replaces_newer_versions() {
+        let service = |version: &str| {
+            let mut service = k8s_openapi::api::core::v1::Service::default();
+            service.metadata.resource_version = Some(version.into());
+            service
+        };
+        let mut store = ObjectStore::new(vec![None]);
+        store.update(service("900"));
+        store.apply(0, Event::Init);
+        store.apply(0, Event::InitApply(service("5")));
+        assert_eq!(store.apply(0, Event::InitDone).len(), 1);
+        assert!(store.update(service("6")).is_some());
     }
 }

@@ -1,6 +1,6 @@
 //! Background tasks of a controller.
 
-use api_telemetry::task::spawn;
+use api_telemetry::task::spawn_loop;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
@@ -14,7 +14,7 @@ impl Tasks {
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) {
-        self.0.push(spawn(name, future).abort_handle());
+        self.0.push(spawn_loop(name, future).abort_handle());
     }
 }
 

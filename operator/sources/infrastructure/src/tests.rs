@@ -46,6 +46,7 @@ pub(crate) fn desired() -> DesiredService {
         labels: strings(&[("team", "a"), ("app.kubernetes.io/managed-by", "somebody")]),
         annotations: strings(&[("both", "gateway")]),
         addresses: Vec::new(),
+        stale_wait: None,
         settings: ServiceSettings {
             annotations: strings(&[("both", "pool"), ("cloud.example/kind", "internal")]),
             ..ServiceSettings::default()

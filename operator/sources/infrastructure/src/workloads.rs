@@ -17,7 +17,9 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::Notify;
 
+use crate::failures::FailedWrite;
 use crate::requests::with_timeout;
+use crate::shared_failures::SharedFailures;
 use crate::tasks::Tasks;
 
 /// Workloads that are scaled at the same time.
@@ -37,6 +39,7 @@ struct Inbox {
     queue: Mutex<Queue>,
     changed: Notify,
     tenants: TenantDirectory,
+    failures: SharedFailures<Workload>,
 }
 
 /// Bound: the newest action for each workload.
@@ -91,6 +94,12 @@ impl WorkloadScaler {
         }
     }
 
+    /// Returns the writes that keep failing. Each workload has an Event of its own.
+    pub fn failures(&self) -> Vec<FailedWrite> {
+        self.inbox.failures.expire();
+        self.inbox.failures.failed(|_| None)
+    }
+
     /// Sets the client of a leader's term, or stops to write. Discards the actions that have not begun.
     pub fn lead(&self, client: Option<Client>) {
         let mut queue = self.inbox.queue.lock();
@@ -108,7 +117,13 @@ impl Inbox {
         let workload = queue.turns.pop()?;
         queue.running.insert(workload.clone());
         let action = queue.actions.remove(&workload)?;
-        Some(perform(client, recorder, workload, action))
+        Some(perform(
+            client,
+            recorder,
+            self.failures.clone(),
+            workload,
+            action,
+        ))
     }
 
     fn finish(&self, workload: Workload) {
@@ -141,6 +156,7 @@ async fn run(inbox: Arc<Inbox>) {
 async fn perform(
     client: Client,
     recorder: Recorder,
+    failures: SharedFailures<Workload>,
     workload: Workload,
     action: WakeAction,
 ) -> Workload {
@@ -148,7 +164,10 @@ async fn perform(
     let api: Api<DynamicObject> =
         Api::namespaced_with(client.clone(), &workload.namespace, &resource);
     let (uid, result) = match with_timeout(api.get(&workload.name)).await {
-        Ok(object) => (object.uid(), scale(&api, &object, action).await),
+        Ok(object) => (
+            object.uid(),
+            scale(&api, &workload, &object, action, &failures).await,
+        ),
         Err(failure) => (None, Err(format!("cannot read it: {}", failure.error))),
     };
     let report = match result {
@@ -185,8 +204,10 @@ async fn perform(
 /// Returns the reason and the note of an Event if it has changed the workload.
 async fn scale(
     api: &Api<DynamicObject>,
+    workload: &Workload,
     object: &DynamicObject,
     action: WakeAction,
+    failures: &SharedFailures<Workload>,
 ) -> Result<Option<(Reason, &'static str)>, String> {
     if object
         .annotations()
@@ -223,8 +244,15 @@ async fn scale(
     let patch = Patch::Merge(
         json!({"metadata": {"resourceVersion": object.resource_version()}, "spec": {"replicas": replicas}}),
     );
-    match with_timeout(api.patch_scale(&object.name_any(), &PatchParams::default(), &patch)).await {
-        Ok(_) => Ok(Some(event)),
-        Err(failure) => Err(format!("cannot scale it to {replicas}: {}", failure.error)),
-    }
+    let began = tokio::time::Instant::now();
+    let written =
+        with_timeout(api.patch_scale(&workload.name, &PatchParams::default(), &patch)).await;
+    let Err(failure) = written else {
+        failures.note(workload.clone(), began, None);
+        return Ok(Some(event));
+    };
+    let note = format!("cannot scale it to {replicas}: {}", failure.error);
+    let failure = failure.during(format_args!("scale {workload} to {replicas}"));
+    failures.note(workload.clone(), began, Some(&failure));
+    Err(note)
 }

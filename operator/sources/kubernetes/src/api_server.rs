@@ -100,7 +100,7 @@ impl ApiServer {
     }
 
     /// Returns the current connections, without a time limit.
-    pub(crate) fn connections(&self) -> Client {
+    fn connections(&self) -> Client {
         self.session.borrow().client.clone()
     }
 
@@ -170,7 +170,7 @@ impl ApiServer {
         });
     }
 
-    fn new_client(&self) -> Client {
+    pub(crate) fn new_client(&self) -> Client {
         let new = self
             .config
             .as_deref()

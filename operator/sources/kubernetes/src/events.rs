@@ -138,8 +138,8 @@ impl EventRecorder {
         let sending = recorder
             .clone()
             .send_all(client, instance.to_owned(), records);
-        api_telemetry::task::spawn("events", sending);
-        api_telemetry::task::spawn("deferred events", recorder.clone().send_due());
+        api_telemetry::task::spawn_loop("events", sending);
+        api_telemetry::task::spawn_loop("deferred events", recorder.clone().send_due());
         recorder
     }
 

@@ -6,6 +6,7 @@
 //! | what happens first | conclusion |
 //! |---|---|
 //! | the late check is answered | the server is slow; all connections stay |
+//! | the second one gets 429 | the server is overloaded; all connections stay |
 //! | the second one is answered, and the late one does not follow | the connections are dead |
 //! | one of them fails, for example to connect | the server fails |
 
@@ -43,12 +44,19 @@ pub struct ApiServerHealth {
     overload: Mutex<Option<String>>,
 }
 
+/// The result of a check, which can have needed several quorum reads.
+struct Check {
+    /// The pause for which the server has asked.
+    retry_after: Duration,
+    are_connections_dead: bool,
+}
+
 /// The result of one quorum read.
 enum Probe {
     /// The server works. It has asked for a pause if it is overloaded.
     Answered { pause: Option<Duration> },
     /// The server has answered with an error.
-    Failed(String),
+    ErrorResponse(String),
     /// No response has arrived.
     Unanswered(String),
 }
@@ -61,7 +69,7 @@ impl ApiServerHealth {
             failing: Mutex::new(None),
             overload: Mutex::new(None),
         });
-        api_telemetry::task::spawn("api server health", Arc::clone(&health).run());
+        api_telemetry::task::spawn_loop("api server health", Arc::clone(&health).run());
         health
     }
 
@@ -74,17 +82,23 @@ impl ApiServerHealth {
 
     /// Returns a note for the user if the API server answers, but is slow or overloaded.
     pub fn overload(&self) -> Option<String> {
-        let sign = self.overload.lock().clone()?;
+        let symptom = self.overload.lock().clone()?;
         Some(format!(
-            "the API server {sign}, so statuses, new Gateways and new certificates are late; check its load, and the priority level of the operator's service account"
+            "the API server {symptom}, so statuses, new Gateways and new certificates are late; check its load, and the priority level of the operator's service account"
         ))
     }
 
     async fn run(self: Arc<Self>) {
         let (mut must_reconnect, mut may_reconnect_at) = (false, Instant::now());
+        // Its one connection is as old as those of the watches. In a shared pool, other requests
+        // would take the dead connections, and the check would open a new one.
+        let mut client = self.server.new_client();
         loop {
-            let (pause, is_silent) = self.check().await;
-            must_reconnect |= is_silent | self.server.take_reconnect_request();
+            let check = self.check(&client).await;
+            must_reconnect |= check.are_connections_dead | self.server.take_reconnect_request();
+            if check.are_connections_dead {
+                client = self.server.new_client();
+            }
             // New connections to a server that fails would be lost too.
             if must_reconnect && self.failing().is_none() && Instant::now() >= may_reconnect_at {
                 tracing::info!("replacing the connections to the API server");
@@ -92,41 +106,46 @@ impl ApiServerHealth {
                 must_reconnect = false;
                 may_reconnect_at = Instant::now() + RECONNECT_INTERVAL_MIN;
             }
-            sleep(pause.max(INTERVAL)).await;
+            sleep(check.retry_after.max(INTERVAL)).await;
         }
     }
 
-    /// Returns the pause for which the server has asked, and whether the connections were silent.
-    async fn check(&self) -> (Duration, bool) {
+    async fn check(&self, client: &Client) -> Check {
         let patience = PATIENCE_MIN.max(2 * self.server.latency());
         let began = Instant::now();
         if self.failing().is_none() {
             self.server.begin_check();
         }
-        let mut usual = pin!(quorum_read(self.server.connections()));
+        let mut on_open_connection = pin!(quorum_read(client.clone()));
         let on_new_connection = async {
             sleep(patience).await;
             loop {
                 let asked = Instant::now();
                 let probe = quorum_read(self.server.trial_connection()).await;
                 let pause = self.note(&probe, asked.elapsed());
-                if matches!(probe, Probe::Answered { .. }) {
-                    return (pause, asked.elapsed());
+                // A 429 comes at once from a full queue, in which the late check may still wait.
+                if matches!(probe, Probe::Answered { pause: None }) {
+                    return asked.elapsed();
                 }
-                sleep(INTERVAL).await;
+                sleep(pause.max(INTERVAL)).await;
             }
         };
         let probe = tokio::select! {
             biased;
-            probe = &mut usual => probe,
+            probe = &mut on_open_connection => probe,
             // A queue in the server can reorder the two.
-            (pause, took) = on_new_connection => match timeout(2 * took, usual).await {
-                Ok(Probe::Unanswered(_)) | Err(_) => return (pause, true),
+            took = on_new_connection => match timeout(2 * took, on_open_connection).await {
+                Ok(Probe::Unanswered(_)) | Err(_) => {
+                    return Check { retry_after: Duration::ZERO, are_connections_dead: true };
+                }
                 Ok(probe) => probe,
             },
         };
-        let is_silent = matches!(probe, Probe::Unanswered(_)) && began.elapsed() >= patience;
-        (self.note(&probe, began.elapsed()), is_silent)
+        let is_unanswered = matches!(probe, Probe::Unanswered(_));
+        Check {
+            are_connections_dead: is_unanswered && began.elapsed() >= patience,
+            retry_after: self.note(&probe, began.elapsed()),
+        }
     }
 
     /// Records a result, and returns the pause for which the server has asked.
@@ -139,18 +158,21 @@ impl ApiServerHealth {
                     let seconds = since.elapsed().as_secs();
                     tracing::info!(seconds, "the API server answers again");
                 }
-                let sign = if pause.is_some() {
+                let symptom = if pause.is_some() {
                     Some("rejects requests with 429".to_owned())
                 } else {
                     (took >= SLOW_FROM).then(|| format!("needs {} s for a request", took.as_secs()))
                 };
-                if let (None, Some(sign)) = (&*overload, &sign) {
-                    tracing::warn!(sign, "the API server is overloaded; open watches continue");
+                if let (None, Some(symptom)) = (&*overload, &symptom) {
+                    tracing::warn!(
+                        symptom,
+                        "the API server is overloaded; open watches continue"
+                    );
                 }
-                *overload = sign;
+                *overload = symptom;
                 pause.unwrap_or_default()
             }
-            Probe::Failed(error) | Probe::Unanswered(error) => {
+            Probe::ErrorResponse(error) | Probe::Unanswered(error) => {
                 // A server that fails gets no extra time.
                 self.server.end_check(Duration::ZERO);
                 *overload = None;
@@ -183,7 +205,7 @@ async fn quorum_read(client: Client) -> Probe {
         429 => Probe::Answered {
             pause: Some(retry_after(&status())),
         },
-        _ => Probe::Failed(format!("{code} {}", status().message).trim().to_owned()),
+        _ => Probe::ErrorResponse(format!("{code} {}", status().message).trim().to_owned()),
     }
 }
 
@@ -252,6 +274,21 @@ mod tests {
             assert!(health.overload().is_some_and(|note| note.contains("needs")));
             assert!(health.server.allowance(Duration::ZERO) >= Duration::from_secs(28));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_full_queue_that_rejects_the_second_check_replaces_no_connection() {
+        let mut is_first = true;
+        let client = crate::fake::slow_client(move |_| {
+            if std::mem::take(&mut is_first) {
+                (Duration::from_secs(7), crate::fake::error(404, "NotFound"))
+            } else {
+                (Duration::ZERO, crate::fake::error(429, "TooManyRequests"))
+            }
+        });
+        let health = ApiServerHealth::start(ApiServer::with_client(client));
+        pass(60).await;
+        assert_eq!((health.failing(), reconnects(&health)), (None, 0));
     }
 
     #[tokio::test(start_paused = true)]

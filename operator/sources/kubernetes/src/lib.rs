@@ -83,7 +83,8 @@ async fn config() -> Result<kube::Config, ClientError> {
 }
 
 fn client_of(config: kube::Config) -> Result<Client, ClientError> {
-    operator_kubeconfig::client(config, "shardway-operator")
+    // The credential plugin of a kubeconfig runs in this call, and can take any time.
+    api_progress::waiting(|| operator_kubeconfig::client(config, "shardway-operator"))
         .map_err(|error| ClientError::Connect(error.to_string()))
 }
 

@@ -40,7 +40,7 @@ use tokio::time::Instant;
 
 use self::backoff::Backoff;
 pub use self::error::WatchError;
-use self::events::Events;
+use self::events::OpenWatch;
 use crate::api_server::{ApiServer, CaughtUp, Outcome, WatchProgress};
 use crate::session::Session;
 
@@ -246,7 +246,7 @@ impl ListWatch {
     async fn catch_up<K: Watched, M>(
         &mut self,
         collection: &Collection<'_, K, M>,
-    ) -> Result<Option<Events>, WatchError> {
+    ) -> Result<Option<OpenWatch>, WatchError> {
         if !self.needs_list {
             if self.objects <= FEW_OBJECTS {
                 let api_server = self.api_server.clone();

@@ -178,7 +178,7 @@ impl KubeSource {
             self.report.clone(),
         );
         let run = run.instrument(span);
-        let task = api_telemetry::task::spawn("watch", run).abort_handle();
+        let task = api_telemetry::task::spawn_loop("watch", run).abort_handle();
         self.watches.insert(id, WatchState::new(target, task));
         id
     }

@@ -599,6 +599,7 @@ impl<'a> Run<'a> {
             labels: BTreeMap::new(),
             annotations: BTreeMap::new(),
             addresses: Vec::new(),
+            stale_wait: None,
             settings: ServiceSettings::default(),
         }
     }

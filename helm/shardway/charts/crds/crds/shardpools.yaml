@@ -362,6 +362,14 @@ spec:
                 maximum: 1000.0
                 minimum: 1.0
                 type: integer
+              staleEndpointsWaitSeconds:
+                description: |-
+                  Longest time for which updates, scale-ins and drains wait for a Gateway whose EndpointSlices cannot be written, in seconds, at least
+                  1; default: no limit. After this time, that Gateway loses each shard that is replaced.
+                format: int32
+                minimum: 1.0
+                nullable: true
+                type: integer
               telemetry:
                 default: {}
                 description: >-

@@ -12,7 +12,7 @@
 //! silent, the fault is probably in the control plane, and the other shards could not take their load. The exception is a whole zone
 //! without streams: Kubernetes needs most of a minute to notice its loss.
 //!
-//! A shard without a stream or without reports that is not withdrawn is reported as unreachable.
+//! A shard without a stream or without reports that is not withdrawn is reported as unreachable. So is a stuck one, until it returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -84,6 +84,13 @@ impl Rollout {
     pub fn heard(&mut self, shard: ShardId, now: Duration) {
         if self.live.contains(&shard) {
             self.endpoints.heard_at.insert(shard, now);
+        }
+    }
+
+    /// This leader has not read the reports of shards for `gap`. That time is no silence of theirs.
+    pub fn stalled(&mut self, gap: Duration, now: Duration) {
+        for heard_at in self.endpoints.heard_at.values_mut() {
+            *heard_at = now.min(*heard_at + gap);
         }
     }
 
@@ -210,9 +217,18 @@ impl Rollout {
                 || endpoints.stuck.contains_key(shard)
                 || (!self.live.contains(shard) && (is_overdue || was_unreachable))
         };
+        // Other shards are withdrawn in each update, which must not rewrite all statuses.
+        let is_stuck = |shard: &ShardId| {
+            let was_stuck = |last: &Confirmations| {
+                last.withdrawn.contains(shard) && last.unreachable.contains(shard)
+            };
+            endpoints.stuck.contains_key(shard) || reported.is_some_and(was_stuck)
+        };
         let unreachable = progress.endpoint_shards.iter().copied();
         let unreachable = unreachable
-            .filter(|shard| has_no_contact(shard) && !withdrawn.contains(shard))
+            .filter(|shard| {
+                has_no_contact(shard) && (!withdrawn.contains(shard) || is_stuck(shard))
+            })
             .collect();
         if !since.is_empty() {
             self.endpoints

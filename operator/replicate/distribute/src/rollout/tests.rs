@@ -650,6 +650,37 @@ fn shards_without_contact_are_unreachable_unless_they_are_withdrawn() {
 }
 
 #[test]
+fn a_stuck_shard_is_unreachable_although_it_is_withdrawn() {
+    let mut rollout = rollout(2);
+    commit(&mut rollout, 5, MS);
+    rollout.activated(&gateway(), Revision(5), false, MS);
+    for shard in [0, 1].map(ShardId) {
+        rollout.acknowledged(shard, &gateway(), Revision(5), MS);
+    }
+    rollout.stuck(ShardId(0), 2000 * MS);
+    let reports = (2..60).flat_map(|second| rollout.endpoint_reports(second * 1000 * MS));
+    let Some(RolloutReport::Endpoints(_, shards)) = reports.last() else {
+        panic!("no report");
+    };
+    assert_eq!([shards.withdrawn, shards.unreachable], [[ShardId(0)]; 2]);
+}
+
+#[test]
+fn a_stall_of_the_leader_is_no_silence_of_the_shards() {
+    let mut rollout = rollout(2);
+    commit(&mut rollout, 5, MS);
+    rollout.activated(&gateway(), Revision(5), false, MS);
+    for shard in [0, 1].map(ShardId) {
+        rollout.acknowledged(shard, &gateway(), Revision(5), MS);
+        rollout.heard(shard, MS);
+    }
+    rollout.endpoint_reports(1000 * MS);
+    rollout.stalled(6000 * MS, 8000 * MS);
+    assert_eq!(rollout.endpoint_reports(8000 * MS), []);
+    assert_ne!(rollout.endpoint_reports(12_000 * MS), []);
+}
+
+#[test]
 fn a_shard_that_stops_reporting_loses_its_traffic_although_its_stream_is_open() {
     for (silent, withdrawn) in [(0, 0), (1, 1), (2, 0)] {
         let mut rollout = rollout(2);

@@ -26,16 +26,20 @@ pub(super) struct Attempts {
     /// Since when the slices may differ from the desired ones.
     due: BTreeMap<ObjectRef, Instant>,
     overdue: BTreeSet<ObjectRef>,
+    /// Since when this leader knows that the slices are stale.
+    stale_since: BTreeMap<ObjectRef, Instant>,
+    /// The Services whose slices have been stale for longer than the pool waits.
+    abandoned: BTreeSet<ObjectRef>,
     /// The writes that may have failed for the previous leader, and have no result here yet.
     untried: BTreeSet<(Lane, ObjectRef)>,
     /// Whether this leader has learned for all Gateways whether their slices are stale.
-    is_compared: bool,
+    has_tried_all_slices: bool,
 }
 
 impl Attempts {
     /// Notes that a Gateway was set for the first time in this term.
-    pub(super) fn begin(&mut self, service: &ObjectRef) {
-        if !self.is_compared {
+    pub(super) fn mark_untried(&mut self, service: &ObjectRef) {
+        if !self.has_tried_all_slices {
             let lanes = Lane::ALL.map(|lane| (lane, service.clone()));
             self.untried.extend(lanes);
         }
@@ -45,8 +49,13 @@ impl Attempts {
         self.untried.contains(&(lane, service.clone()))
     }
 
-    pub(super) fn is_compared(&self) -> bool {
-        self.is_compared
+    fn untried_slices(&self) -> impl Iterator<Item = &ObjectRef> {
+        let untried = self.untried.iter();
+        untried.filter_map(|(lane, service)| (*lane == Lane::Slices).then_some(service))
+    }
+
+    pub(super) fn has_tried_all_slices(&self) -> bool {
+        self.has_tried_all_slices
     }
 
     pub(super) fn service_problem(&self, service: &ObjectRef) -> Option<&Problem> {
@@ -75,8 +84,13 @@ impl Attempts {
         failed.chain(&self.overdue).collect()
     }
 
+    /// Whether the pool no longer waits for the stale slices of a Service.
+    pub(super) fn is_abandoned(&self, service: &ObjectRef) -> bool {
+        self.abandoned.contains(service)
+    }
+
     /// Whether one slice of a Service with stale slices is the one that cannot be written.
-    pub(super) fn is_frozen(&self, service: &ObjectRef, slice: &ObjectRef) -> bool {
+    pub(super) fn is_unwritten(&self, service: &ObjectRef, slice: &ObjectRef) -> bool {
         let unwritten = self.unwritten.get(service);
         unwritten.is_none_or(|unwritten| unwritten.contains(slice))
     }
@@ -91,7 +105,7 @@ impl Attempts {
 
 impl ClusterState {
     /// Notes that the slices of a Service may have to be written from now on.
-    pub(crate) fn expect_slices(&mut self, service: &ObjectRef, now: Instant) {
+    pub(crate) fn start_overdue_timer(&mut self, service: &ObjectRef, now: Instant) {
         if self.is_listed(service) && !self.attempts.overdue.contains(service) {
             self.attempts.due.entry(service.clone()).or_insert(now);
         }
@@ -99,7 +113,7 @@ impl ClusterState {
 
     /// Notes that the writes of a lane have succeeded, or that it needs none. Returns whether the
     /// observed state can have changed.
-    pub(crate) fn set_succeeded(&mut self, lane: Lane, service: &ObjectRef) -> bool {
+    pub(crate) fn clear_failure(&mut self, lane: Lane, service: &ObjectRef) -> bool {
         let attempts = &mut self.attempts;
         let mut has_changed = attempts.failures(lane).remove(service);
         attempts.untried.remove(&(lane, service.clone()));
@@ -118,7 +132,8 @@ impl ClusterState {
         service: &ObjectRef,
         failure: &Failure,
         unwritten: Vec<ObjectRef>,
-        (began, now): (Instant, Instant),
+        began: Instant,
+        now: Instant,
     ) {
         let attempts = &mut self.attempts;
         let failures = attempts.failures(lane);
@@ -131,7 +146,7 @@ impl ClusterState {
     }
 
     /// Finds the slices that have become stale by time. Returns their Services.
-    pub(crate) fn find_overdue(&mut self, now: Instant) -> Vec<ObjectRef> {
+    pub(crate) fn mark_overdue(&mut self, now: Instant) -> Vec<ObjectRef> {
         let due = &mut self.attempts.due;
         let late = due.extract_if(.., |_, since| now >= *since + OVERDUE_AFTER);
         let mut late: Vec<ObjectRef> = late.map(|(service, _)| service).collect();
@@ -144,18 +159,36 @@ impl ClusterState {
         late
     }
 
-    /// Notes when the slices of all Gateways have been compared once in this term. Returns whether
-    /// those in the listed namespaces have: the operator may lack the permission for another one.
-    pub(super) fn check_compared(&mut self) -> bool {
-        if self.attempts.is_compared || !self.is_complete {
-            return self.attempts.is_compared;
+    /// Ends the pool's wait for the slices that have been stale for too long.
+    pub(crate) fn abandon_stale_slices(&mut self, now: Instant) {
+        let attempts = &mut self.attempts;
+        let stale = attempts.stale().into_iter().map(|service| {
+            let since = attempts.stale_since.get(service).copied();
+            (service.clone(), since.unwrap_or(now))
+        });
+        attempts.stale_since = stale.collect();
+        let too_long = attempts.stale_since.iter().filter(|(service, since)| {
+            let Some(Desired::Service(desired)) = self.desired.get(service) else {
+                return false;
+            };
+            desired.stale_wait.is_some_and(|wait| now >= **since + wait)
+        });
+        attempts.abandoned = too_long.map(|(service, _)| service.clone()).collect();
+    }
+
+    /// Ends the takeover when this leader has tried the slices of all Gateways.
+    pub(super) fn update_takeover(&mut self) {
+        if self.is_complete && self.attempts.untried_slices().next().is_none() {
+            self.attempts.has_tried_all_slices = true;
         }
-        let untried = self.attempts.untried.iter();
-        let mut untried = untried.filter(|(lane, _)| *lane == Lane::Slices);
-        let is_compared = untried.clone().next().is_none();
-        let are_listed_compared = !untried.any(|(_, service)| self.is_listed(service));
-        self.attempts.is_compared = is_compared;
-        are_listed_compared
+    }
+
+    /// Whether this leader has tried the slices in the listed namespaces. The operator may lack the
+    /// permission for another one.
+    pub(super) fn has_tried_listed_slices(&self) -> bool {
+        let mut untried = self.attempts.untried_slices();
+        self.attempts.has_tried_all_slices
+            || self.is_complete && !untried.any(|service| self.is_listed(service))
     }
 
     /// Number of Gateways with stale slices.

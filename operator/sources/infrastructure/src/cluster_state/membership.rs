@@ -16,13 +16,14 @@ impl ClusterState {
     /// `None` until the pods are listed. Cost: O(pods, the Gateways of gated pods, and Gateways
     /// with failed writes).
     pub(crate) fn pool_pods(&mut self) -> Option<PoolPods> {
-        let is_known = self.check_compared();
+        self.update_takeover();
+        let is_known = self.has_tried_listed_slices();
         let pods = self.shards.by_id().iter();
         let pods = pods.map(|(shard, pod)| (*shard, (pod.clone(), self.membership(pod, is_known))));
         self.shards.is_synced().then(|| PoolPods {
             pods: pods.collect(),
             stale: self.stale_slices(),
-            is_compared: self.attempts.is_compared(),
+            has_tried_all_slices: self.attempts.has_tried_all_slices(),
             failures: self.orphaned_failures(),
         })
     }
@@ -36,7 +37,9 @@ impl ClusterState {
         for service in services.filter(|service| self.needs(service, pod)) {
             if self.lists_as_ready(service, pod) {
                 membership = SliceMembership::Complete;
-            } else if !self.has_nothing_to_lose(service) {
+            } else if !self.attempts.is_abandoned(service)
+                && !self.is_stale_and_reaches_no_shard(service)
+            {
                 return SliceMembership::Incomplete;
             }
         }
@@ -59,7 +62,7 @@ impl ClusterState {
 
     /// Whether the slices are stale and reach no shard anyway. To wait for them would let one
     /// tenant block the updates of the pool, for example with a quota for EndpointSlices.
-    fn has_nothing_to_lose(&self, service: &ObjectRef) -> bool {
+    fn is_stale_and_reaches_no_shard(&self, service: &ObjectRef) -> bool {
         let mut slices = self.slices_of(service);
         self.attempts.slices_problem(service).is_some()
             && slices.all(|slice| self.reached_by(slice).is_empty())
@@ -68,7 +71,8 @@ impl ClusterState {
     /// `None` unless a slice that cannot be written still sends connections to a shard.
     fn stale_slices(&self) -> Option<StaleSlices> {
         let mut stale: Option<StaleSlices> = None;
-        for service in self.attempts.stale() {
+        let services = self.attempts.stale().into_iter();
+        for service in services.filter(|service| !self.attempts.is_abandoned(service)) {
             let (Some(Desired::Service(desired)), Some(_)) =
                 (self.desired.get(service), self.services.get(service))
             else {
@@ -77,7 +81,7 @@ impl ClusterState {
             for slice in self.slices_of(service) {
                 let reached = self.reached_by(slice);
                 let slice = ObjectRef::of(&slice.metadata);
-                if reached.is_empty() || !self.attempts.is_frozen(service, &slice) {
+                if reached.is_empty() || !self.attempts.is_unwritten(service, &slice) {
                     continue;
                 }
                 let stale = stale.get_or_insert_with(|| {
@@ -90,12 +94,12 @@ impl ClusterState {
                 });
                 let shards = desired.shards.iter().chain(&desired.leaving);
                 stale
-                    .lacking
+                    .missing_shards
                     .extend(shards.filter(|shard| !reached.contains(shard)));
                 if reached.len() == 1 {
-                    stale.last.extend(&reached);
+                    stale.sole_shards.extend(&reached);
                 }
-                stale.reached.extend(reached);
+                stale.serving_shards.extend(reached);
             }
         }
         stale

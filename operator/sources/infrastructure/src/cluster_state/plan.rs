@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use api_pool::Family;
+use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::{Resource, ResourceExt};
 
@@ -59,7 +60,12 @@ impl ClusterState {
         share_node_ports(current, &mut desired);
         if immutable_difference(current, &desired).is_some() && !self.services.is_admitted(&desired)
         {
-            return Some(Write::DeleteService(object.clone(), uid(current)));
+            let trial = Box::new(beside(current, desired));
+            return Some(Write::DeleteService(
+                object.clone(),
+                uid(current),
+                Some(trial),
+            ));
         }
         self.services
             .needs_write(&desired)
@@ -107,7 +113,7 @@ impl ClusterState {
     fn delete_service(&self, service: &ObjectRef) -> Option<Write> {
         let current = self.services.get(service)?;
         let is_deleted = current.metadata.deletion_timestamp.is_some();
-        (!is_deleted).then(|| Write::DeleteService(service.clone(), uid(current)))
+        (!is_deleted).then(|| Write::DeleteService(service.clone(), uid(current), None))
     }
 
     fn delete_slice(&self, slice: &ObjectRef) -> Option<Write> {
@@ -120,6 +126,24 @@ impl ClusterState {
             has_endpoints,
         })
     }
+}
+
+/// Returns a replacement without the cluster IPs and node ports that the `current` Service holds.
+fn beside(current: &Service, mut replacement: Service) -> Service {
+    let held = current
+        .spec
+        .as_ref()
+        .and_then(|spec| spec.cluster_ips.as_ref());
+    if let Some(spec) = &mut replacement.spec {
+        let mut requested = spec.cluster_ips.iter().flatten();
+        if requested.any(|ip| held.is_some_and(|held| held.contains(ip))) {
+            (spec.cluster_ip, spec.cluster_ips) = (None, None);
+        }
+        for port in spec.ports.iter_mut().flatten() {
+            port.node_port = None;
+        }
+    }
+    replacement
 }
 
 fn uid<K: Resource>(object: &K) -> String {

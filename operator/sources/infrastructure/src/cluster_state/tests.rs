@@ -86,7 +86,7 @@ impl Run {
                 self.state.apply_written(Written::Slice(slice, None));
                 line
             }
-            Write::DeleteService(object, uid) => {
+            Write::DeleteService(object, uid, _) => {
                 let line = format!("-{}", object.name);
                 self.state
                     .apply_written(Written::DeletedService(object, uid));
@@ -270,13 +270,13 @@ fn a_rejection_is_observed_until_a_write_succeeds() {
             refusal: Some(Reason::NoResources),
             ..Failure::temporary("quota".into())
         };
-        let times = (Instant::now(), Instant::now());
+        let now = Instant::now();
         run.state
-            .set_failed(Lane::Service, &web, &failure, Vec::new(), times);
+            .set_failed(Lane::Service, &web, &failure, Vec::new(), now, now);
     };
     refuse(&mut run);
     assert_eq!(reason(&run), Reason::NoResources);
-    run.state.set_succeeded(Lane::Service, &web);
+    run.state.clear_failure(Lane::Service, &web);
     assert_eq!(reason(&run), Reason::AddressNotAssigned);
     run.delete();
     refuse(&mut run);

@@ -8,7 +8,7 @@ use operator_kubernetes::ApiServer;
 use tokio::sync::{mpsc, watch};
 
 use crate::failures::FailedWrite;
-use crate::pool::events::Events;
+use crate::pool::events::EventRecorder;
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
@@ -23,6 +23,7 @@ const EVENTS_MAX: usize = 64;
 pub struct PoolController {
     inputs: watch::Sender<Inputs>,
     specs: watch::Receiver<Option<PoolSpec>>,
+    failing: watch::Receiver<Vec<String>>,
     _tasks: Tasks,
 }
 
@@ -41,12 +42,14 @@ impl PoolController {
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
         let events = start_watches(api_server, &pool, &mut tasks);
-        let recorder = Events::start(replica, &mut tasks);
+        let recorder = EventRecorder::start(replica, &mut tasks);
         let reconciler = Reconciler::new(pool, settings, recorder, spec, pods);
+        let failing = reconciler.failing.subscribe();
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
             inputs,
             specs,
+            failing,
             _tasks: tasks,
         }
     }
@@ -54,6 +57,11 @@ impl PoolController {
     /// The spec of the ShardPool, on every replica. `None` until it is read, and if it does not exist.
     pub fn specs(&self) -> watch::Receiver<Option<PoolSpec>> {
         self.specs.clone()
+    }
+
+    /// Returns the messages of the failed writes that the status of the ShardPool reports.
+    pub fn failing_writes(&self) -> Vec<String> {
+        self.failing.borrow().clone()
     }
 
     /// Sets the client of a leader's term, or stops to write. Forgets all other inputs.

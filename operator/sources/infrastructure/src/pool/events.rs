@@ -18,13 +18,13 @@ const FAILURES_MAX: usize = 64;
 /// Events that wait to be sent. When the queue is full, new ones are dropped; the log has them.
 const QUEUE_MAX: usize = 4 * FAILURES_MAX;
 
-pub(super) struct Events {
+pub(super) struct EventRecorder {
     queue: mpsc::Sender<(Client, ObjectReference, Event)>,
     /// The messages of the failures that have got their Events.
     announced: BTreeSet<String>,
 }
 
-impl Events {
+impl EventRecorder {
     /// Starts the task. `replica` is the name of this replica.
     pub(super) fn start(replica: &str, tasks: &mut Tasks) -> Self {
         let reporter = Reporter {

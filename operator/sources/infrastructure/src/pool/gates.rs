@@ -17,7 +17,7 @@ pub(super) enum GateChange {
     /// Open, although some EndpointSlices lack the pod.
     OpenOverdue,
     /// The load balancers drop a pod that is not ready, and must find it again. Or the pod is the
-    /// [`brake`].
+    /// [`shard_to_keep_unavailable`].
     Close,
 }
 
@@ -37,12 +37,15 @@ impl Gates {
         now: Duration,
     ) -> Vec<(&'p ShardPod, GateChange)> {
         let all = pods.pods.values().filter(|(pod, _)| !pod.terminating);
-        let brake = brake(pods);
-        // The last endpoint of a slice must become available, because that protects it from evictions.
+        let kept_unavailable = shard_to_keep_unavailable(pods);
+        // A gate stays closed while a stale slice lacks its shard. But the last endpoint of a slice
+        // must become available, because that protects it from evictions.
         let is_held = |shard: ShardId| {
-            let mut stale = pods.stale.iter();
-            brake == Some(shard)
-                || stale.any(|stale| stale.lacking.contains(&shard) && !stale.last.contains(&shard))
+            let stale = pods.stale.as_ref();
+            kept_unavailable == Some(shard)
+                || stale.is_some_and(|stale| {
+                    stale.missing_shards.contains(&shard) && !stale.sole_shards.contains(&shard)
+                })
         };
         let is_up = |(pod, _): &(ShardPod, _)| pod.marks.is_available && !pod.terminating;
         let are_all_up = pods.pods.values().all(is_up);
@@ -62,7 +65,7 @@ impl Gates {
                 .has_reached(&pod.uid, SLICES_TIME_MAX + delay, now);
             match (pod.marks.gate, pod.ready) {
                 (Gate::Open, false) => Some((pod, GateChange::Close)),
-                (Gate::Open, true) if brake == Some(pod.shard) && are_all_up => {
+                (Gate::Open, true) if kept_unavailable == Some(pod.shard) && are_all_up => {
                     Some((pod, GateChange::Close))
                 }
                 (Gate::Closed, true) if is_held(pod.shard) => None,
@@ -84,14 +87,19 @@ impl Gates {
 ///
 /// One unavailable pod uses up the PodDisruptionBudget, so that shard cannot be evicted. Kubernetes
 /// evicts the unavailable pod itself at any time, so it is the one that stale slices need least.
-fn brake(pods: &PoolPods) -> Option<ShardId> {
-    let stale = pods.stale.as_ref().filter(|stale| !stale.last.is_empty())?;
+fn shard_to_keep_unavailable(pods: &PoolPods) -> Option<ShardId> {
+    let stale = pods
+        .stale
+        .as_ref()
+        .filter(|stale| !stale.sole_shards.is_empty())?;
     let candidates = pods.pods.values().map(|(pod, _)| pod).filter(|pod| {
-        pod.marks.gate != Gate::Absent && !pod.terminating && !stale.last.contains(&pod.shard)
+        pod.marks.gate != Gate::Absent
+            && !pod.terminating
+            && !stale.sole_shards.contains(&pod.shard)
     });
     let best = candidates.max_by_key(|pod| {
-        let is_unused = !stale.reached.contains(&pod.shard);
-        let is_lacking = stale.lacking.contains(&pod.shard);
+        let is_unused = !stale.serving_shards.contains(&pod.shard);
+        let is_lacking = stale.missing_shards.contains(&pod.shard);
         (pod.marks.gate == Gate::Closed, is_unused, is_lacking)
     });
     best.map(|pod| pod.shard)

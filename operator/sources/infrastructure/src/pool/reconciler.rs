@@ -6,6 +6,8 @@ use std::time::Duration;
 use api::PoolKey;
 use api::condition::Reason;
 use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
@@ -23,12 +25,12 @@ use tokio::time::Instant;
 use crate::difference::applied_hash;
 use crate::failures::FailedWrite;
 use crate::labels::POOL;
-use crate::pool::events::Events;
+use crate::pool::events::EventRecorder;
 use crate::pool::gates::Gates;
 use crate::pool::pods;
 use crate::pool::retries::{Retries, Target};
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
-use crate::pool::status::{Facts, PoolSpec, WriteFacts, replicas, status, target};
+use crate::pool::status::{FAILURES_MAX, Facts, PoolSpec, WriteFacts, replicas, status, target};
 use crate::pool::update_order::{Newest, Update, UpdateOrder};
 use crate::requests::{FIELD_MANAGER, apply, with_timeout};
 use crate::shards::PoolPods;
@@ -40,6 +42,8 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest time for which a new leader keeps the partition of the previous one. It never compares
 /// all EndpointSlices while some Gateways cannot be read.
 const TAKEOVER_TIME_MAX: Duration = Duration::from_secs(120);
+/// Pods that are written at the same time. A webhook can need 10 s for each of them.
+const POD_WRITES_MAX: usize = 32;
 
 /// The newest inputs.
 #[derive(Default, Clone)]
@@ -63,13 +67,15 @@ pub(super) enum WatchEvent {
 }
 
 pub(super) struct Reconciler {
-    events: Events,
+    recorder: EventRecorder,
     pool: PoolKey,
     settings: PodSettings,
     pools: ObjectStore<ShardPool>,
     stateful_sets: ObjectStore<StatefulSet>,
     services: ObjectStore<Service>,
     spec: watch::Sender<Option<PoolSpec>>,
+    /// The messages of the writes that fail now.
+    pub(super) failing: watch::Sender<Vec<String>>,
     /// Earliest time of the next write of the status.
     next_status: Instant,
     pods: watch::Receiver<Option<PoolPods>>,
@@ -86,18 +92,19 @@ impl Reconciler {
     pub(super) fn new(
         pool: PoolKey,
         settings: PodSettings,
-        events: Events,
+        recorder: EventRecorder,
         spec: watch::Sender<Option<PoolSpec>>,
         pods: watch::Receiver<Option<PoolPods>>,
     ) -> Self {
         Self {
-            events,
+            recorder,
             pool,
             settings,
             pools: ObjectStore::new(vec![None]),
             stateful_sets: ObjectStore::new(vec![None]),
             services: ObjectStore::new(vec![None]),
             spec,
+            failing: watch::Sender::default(),
             next_status: Instant::now(),
             pods,
             order: UpdateOrder::default(),
@@ -137,7 +144,8 @@ impl Reconciler {
                     self.retries,
                     self.leads_since,
                 ) = Default::default();
-                self.events.forget_failures();
+                self.recorder.forget_failures();
+                self.failing.send_replace(Vec::new());
                 continue;
             };
             if self.is_synced() {
@@ -209,13 +217,13 @@ impl Reconciler {
             ))
             .await;
         }
-        self.retries.forget_unwanted();
+        self.retries.forget_unrequested();
         let error = applied.err();
         let next_status = Box::pin(self.report(client, &pool, &pods, inputs, update, error)).await;
         let is_waiting =
             self.order.is_waiting() || self.gates.is_waiting() || self.is_taking_over(&pods);
         let next_check = is_waiting.then(|| Instant::now() + STATUS_INTERVAL);
-        [next_status, next_check, self.retries.next()]
+        [next_status, next_check, self.retries.next_retry()]
             .into_iter()
             .flatten()
             .min()
@@ -224,7 +232,7 @@ impl Reconciler {
     /// Whether this leader has yet to learn which EndpointSlices are stale.
     fn is_taking_over(&self, pods: &PoolPods) -> bool {
         let is_new = |since: Instant| since.elapsed() < TAKEOVER_TIME_MAX;
-        !pods.is_compared && self.leads_since.is_some_and(is_new)
+        !pods.has_tried_all_slices && self.leads_since.is_some_and(is_new)
     }
 
     async fn write_pods(
@@ -238,24 +246,33 @@ impl Reconciler {
             .spec
             .load_balancer_delay()
             .unwrap_or(LOAD_BALANCER_DELAY);
-        let retries = &mut self.retries;
+        let mut writes = Vec::new();
         for (pod, change) in self.gates.due(all, delay, self.started.elapsed()) {
             let write = pods::change_gate(client, pod, change);
-            retries
-                .attempt(Target::Gate(pod.shard), &pod.uid, write)
-                .await;
+            writes.push((Target::Gate(pod.shard), pod, write.boxed()));
         }
         for (pod, _) in all.pods.values() {
             let write = pods::write_zone(client, pod);
-            retries
-                .attempt(Target::Zone(pod.shard), &pod.uid, write)
-                .await;
+            writes.push((Target::Zone(pod.shard), pod, write.boxed()));
             if update == Update::Repair(pod.shard) && !pod.terminating {
                 let write = pods::replace(client, pod);
-                retries
-                    .attempt(Target::Repair(pod.shard), &pod.uid, write)
-                    .await;
+                writes.push((Target::Repair(pod.shard), pod, write.boxed()));
             }
+        }
+        writes.retain(|(target, pod, _)| self.retries.is_due(*target, &pod.uid));
+        let mut running = FuturesUnordered::new();
+        let mut waiting = writes.into_iter();
+        loop {
+            while running.len() < POD_WRITES_MAX
+                && let Some((target, pod, write)) = waiting.next()
+            {
+                let began = Instant::now();
+                running.push(async move { (target, pod, began, write.await) });
+            }
+            let Some((target, pod, began, result)) = running.next().await else {
+                return;
+            };
+            self.retries.note(target, &pod.uid, began, result);
         }
     }
 
@@ -279,11 +296,17 @@ impl Reconciler {
             .chain(inputs.failures.iter().cloned())
             .collect();
         let of_status = self.retries.message(Target::Status).map(FailedWrite::new);
-        self.events
+        self.recorder
             .record_failures(client, pool, of_status.iter().chain(&failed));
+        let messages = of_status.iter().chain(&failed).take(FAILURES_MAX);
+        self.failing
+            .send_replace(messages.map(|write| write.message.clone()).collect());
         let own = [Target::StatefulSet, Target::Service];
         // The status must not say that this generation is ready. The retry decides what it says.
-        if own.iter().any(|target| self.retries.is_undecided(*target)) {
+        if own
+            .iter()
+            .any(|target| self.retries.has_unreported_failure(*target))
+        {
             return None;
         }
         let now = Instant::now();
@@ -298,7 +321,7 @@ impl Reconciler {
             size: inputs.size.as_ref(),
             error: error.as_ref(),
             writes: WriteFacts {
-                own: own.iter().find_map(|target| self.retries.message(*target)),
+                of_shards: own.iter().find_map(|target| self.retries.message(*target)),
                 failed: &failed,
                 stale: pods.stale.as_ref(),
                 is_taking_over: self.is_taking_over(pods),
@@ -343,7 +366,10 @@ impl Reconciler {
         let strategy = current.and_then(|current| current.spec.as_ref()?.update_strategy.as_ref());
         let partition = strategy.and_then(|strategy| strategy.rolling_update.as_ref()?.partition);
         let current = current.and_then(|current| current.spec.as_ref()?.replicas);
-        let reached = pods.stale.as_ref().and_then(|stale| stale.reached.last());
+        let reached = pods
+            .stale
+            .as_ref()
+            .and_then(|stale| stale.serving_shards.last());
         let reached = reached.map_or(0, |shard| shard.0.saturating_add(1));
         let replicas = replicas(
             target(pool, inputs.size.as_ref(), current),
@@ -361,7 +387,8 @@ impl Reconciler {
             now,
         );
         // The previous leader may have raised the partition for slices that are still stale.
-        let update = update.keeping(partition.filter(|_| self.is_taking_over(pods)).unwrap_or(0));
+        let update = update
+            .with_partition_at_least(partition.filter(|_| self.is_taking_over(pods)).unwrap_or(0));
         let set = stateful_set(pool, &template, replicas, update)?;
         let (store, retries) = (&mut self.stateful_sets, &mut self.retries);
         let is_written = Box::pin(apply_changed(
@@ -408,7 +435,7 @@ impl Reconciler {
             Some(size) if pool.spec.autoscaling.is_some() => format!("{note}: {}", size.reason),
             _ => note,
         };
-        self.events.record_scaling(client, pool, reason, note);
+        self.recorder.record_scaling(client, pool, reason, note);
     }
 }
 

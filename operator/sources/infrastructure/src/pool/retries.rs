@@ -1,4 +1,4 @@
-//! The failed writes of the pool's objects. Each has its own back-off, so that it delays no other.
+//! The failed writes of the pool's objects. Each has its own back-off.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,33 +35,53 @@ pub(super) struct Retries {
 #[derive(Debug)]
 struct Delay {
     /// Identifies what was written.
-    input: String,
+    fingerprint: String,
     /// Failures in a row.
     count: u32,
     until: Instant,
-    /// Whether the write was asked for since [`Retries::forget_unwanted`].
+    /// Whether the write was asked for since [`Retries::forget_unrequested`].
     is_wanted: bool,
 }
 
 impl Retries {
-    /// Executes a write, unless it has failed with the same `input` and its delay has not ended.
+    /// Executes a write, unless it has failed with the same `fingerprint` and its delay has not ended.
     /// Returns its result if it has succeeded.
     pub(super) async fn attempt<T>(
         &mut self,
         target: Target,
-        input: &str,
+        fingerprint: &str,
         write: impl Future<Output = Result<T, Failure>>,
     ) -> Option<T> {
-        let (began, mut count) = (Instant::now(), 0);
-        if let Some(delay) = self.delays.get_mut(&target)
-            && delay.input == input
-        {
-            (delay.is_wanted, count) = (true, delay.count);
-            if began < delay.until {
-                return None;
-            }
+        if !self.is_due(target, fingerprint) {
+            return None;
         }
-        let failure = match write.await {
+        let began = Instant::now();
+        let result = write.await;
+        self.note(target, fingerprint, began, result)
+    }
+
+    /// Returns whether a write can be sent now.
+    pub(super) fn is_due(&mut self, target: Target, fingerprint: &str) -> bool {
+        let delay = self.delays.get_mut(&target);
+        let Some(delay) = delay.filter(|delay| delay.fingerprint == fingerprint) else {
+            return true;
+        };
+        delay.is_wanted = true;
+        Instant::now() >= delay.until
+    }
+
+    /// Records the result of a write that was due. Returns it if the write has succeeded.
+    pub(super) fn note<T>(
+        &mut self,
+        target: Target,
+        fingerprint: &str,
+        began: Instant,
+        result: Result<T, Failure>,
+    ) -> Option<T> {
+        let delay = self.delays.get(&target);
+        let delay = delay.filter(|delay| delay.fingerprint == fingerprint);
+        let count = delay.map_or(0, |delay| delay.count);
+        let failure = match result {
             Ok(written) => {
                 self.forget(target);
                 return Some(written);
@@ -76,7 +96,7 @@ impl Retries {
         self.failures
             .record(target, &failure, began.into_std(), now.into_std());
         let delay = Delay {
-            input: input.to_owned(),
+            fingerprint: fingerprint.to_owned(),
             count: count.saturating_add(1),
             until: now + BACKOFF.delay(count).max(failure.retry_after),
             is_wanted: true,
@@ -92,7 +112,7 @@ impl Retries {
 
     /// Forgets the writes that were not asked for since the last call. The status is written after
     /// this call, and not each time.
-    pub(super) fn forget_unwanted(&mut self) {
+    pub(super) fn forget_unrequested(&mut self) {
         self.delays.retain(|target, delay| {
             std::mem::take(&mut delay.is_wanted) || *target == Target::Status
         });
@@ -101,7 +121,7 @@ impl Retries {
     }
 
     /// When the next delay ends.
-    pub(super) fn next(&self) -> Option<Instant> {
+    pub(super) fn next_retry(&self) -> Option<Instant> {
         let next = self.delays.values().map(|delay| delay.until).min()?;
         Some(next.max(Instant::now() + WAIT_MIN))
     }
@@ -111,7 +131,7 @@ impl Retries {
     }
 
     /// Whether a write has failed, but too briefly for a report.
-    pub(super) fn is_undecided(&self, target: Target) -> bool {
+    pub(super) fn has_unreported_failure(&self, target: Target) -> bool {
         self.has_failed(target) && self.message(target).is_none()
     }
 

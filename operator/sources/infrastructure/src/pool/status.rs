@@ -13,7 +13,7 @@ use crate::pool::update_order::Update;
 use crate::shards::StaleSlices;
 
 /// Failed writes whose messages are in the status.
-const FAILURES_MAX: usize = 8;
+pub(super) const FAILURES_MAX: usize = 8;
 
 /// The settings of a ShardPool that concern Gateways.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub struct PoolSpec {
     pub service: ServiceSettings,
     /// `loadBalancerDelaySeconds`.
     pub load_balancer_delay: Option<Duration>,
+    /// `staleEndpointsWaitSeconds`.
+    pub stale_endpoints_wait: Option<Duration>,
     /// `formatLevel`.
     pub format_level: Option<u32>,
 }
@@ -34,6 +36,7 @@ impl PoolSpec {
             sizing: Sizing::of(&pool.spec),
             service: pool.spec.service.clone(),
             load_balancer_delay: pool.spec.load_balancer_delay(),
+            stale_endpoints_wait: pool.spec.stale_endpoints_wait(),
             format_level: pool.spec.format_level(),
         }
     }
@@ -75,8 +78,8 @@ pub(crate) struct Facts<'a> {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct WriteFacts<'a> {
     /// Why the StatefulSet or its Service cannot be written.
-    pub(crate) own: Option<&'a str>,
-    /// All that no Gateway reports, including the `own` one.
+    pub(crate) of_shards: Option<&'a str>,
+    /// The failed writes that no Gateway reports, including that of the StatefulSet.
     pub(crate) failed: &'a [FailedWrite],
     pub(crate) stale: Option<&'a StaleSlices>,
     /// Whether a new leader does not know yet which slices are stale.
@@ -125,7 +128,7 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
     let name = pool.metadata.name.as_deref().unwrap_or_default();
     let unwritten = || {
         writes
-            .own
+            .of_shards
             .map(|message| (false, Reason::WriteFailed, message.to_owned()))
     };
     let inherited = || {
@@ -159,6 +162,33 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
     }
 }
 
+/// Returns the status of a ShardPool whose operator cannot start because of failed writes. Returns
+/// `None` if no write fails, or a leader has written a status.
+pub(crate) fn status_without_leader(
+    pool: &ShardPool,
+    failed: &[FailedWrite],
+    now: &Time,
+) -> Option<ShardPoolStatus> {
+    let (_, reason, message) = degraded(failed)?;
+    let condition = |type_: &str, status: &str| Condition {
+        type_: type_.into(),
+        status: status.into(),
+        reason: reason.to_string(),
+        message: message.clone(),
+        observed_generation: pool.metadata.generation,
+        last_transition_time: now.clone(),
+    };
+    // Only a leader writes the selector.
+    let is_of_leader = |status: &ShardPoolStatus| status.selector.is_some();
+    (!pool.status.as_ref().is_some_and(is_of_leader)).then(|| ShardPoolStatus {
+        conditions: vec![
+            condition(types::READY, "False"),
+            condition(types::DEGRADED, "True"),
+        ],
+        ..ShardPoolStatus::default()
+    })
+}
+
 /// Whether the condition is true, its reason and its message.
 type ConditionContent = (bool, Reason, String);
 
@@ -173,7 +203,10 @@ fn degraded(failed: &[FailedWrite]) -> Option<ConditionContent> {
 }
 
 fn waiting_for_endpoints(stale: &StaleSlices) -> ConditionContent {
-    let message = format!("updates, scale-ins and drains wait for {}", stale.message);
+    let message = format!(
+        "updates, scale-ins and drains wait for {}; remove the cause, or limit the wait with spec.staleEndpointsWaitSeconds",
+        stale.message
+    );
     (true, Reason::WaitingForEndpoints, message)
 }
 

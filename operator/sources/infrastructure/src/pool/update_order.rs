@@ -21,8 +21,8 @@ pub(crate) enum Update {
     Proceed,
     /// Keep those below `partition`, because the shard `down` is not available.
     Hold { partition: i32, down: ShardId },
-    /// The same while no pod is outdated. Kubernetes would follow `kubectl rollout restart` before the operator could hold it.
-    /// Also keeps the pods that stale EndpointSlices reach.
+    /// Keep those below `partition`, because stale EndpointSlices still reach them, or because
+    /// Kubernetes would follow `kubectl rollout restart` before the operator could hold it.
     Guard { partition: i32 },
     /// Delete none. The operator deletes the pod of this shard, which then comes back with the new template.
     Repair(ShardId),
@@ -30,7 +30,7 @@ pub(crate) enum Update {
 
 impl Update {
     /// Returns the decision that also keeps the pods below `minimum`.
-    pub(super) fn keeping(self, minimum: i32) -> Self {
+    pub(super) fn with_partition_at_least(self, minimum: i32) -> Self {
         match self {
             Self::Proceed if minimum > 0 => Self::Guard { partition: minimum },
             Self::Hold { partition, down } => Self::Hold {
@@ -111,7 +111,7 @@ impl UpdateOrder {
             && !shards().any(|shard| pod(&shard).is_some_and(is_outdated));
         let last_serving = shards().rfind(|shard| pod(shard).is_some_and(serves));
         let above = |shard: ShardId| shard.0.cast_signed() + 1;
-        let reached = pods.stale.iter().flat_map(|stale| &stale.reached);
+        let reached = pods.stale.iter().flat_map(|stale| &stale.serving_shards);
         let needed = reached.filter(|shard| is_at_rest || pod(shard).is_some_and(is_outdated));
         let needed = needed.max().copied();
         let update = match (self.repairing, first_down, next, last_serving) {
@@ -125,7 +125,7 @@ impl UpdateOrder {
             },
             _ => Update::Proceed,
         };
-        update.keeping(needed.map_or(0, above))
+        update.with_partition_at_least(needed.map_or(0, above))
     }
 
     /// Whether a later call can have another result for the same pods.

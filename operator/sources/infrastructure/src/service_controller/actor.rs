@@ -26,7 +26,7 @@ use crate::store::ObjectRef;
 use crate::tasks::sleep_until;
 
 /// Maximum number of Gateways whose objects are written at the same time, in each [`Lane`].
-const WRITES_MAX: usize = 2 * crate::queue::TENANT_ATTEMPTS_MAX;
+const LANE_ATTEMPTS_MAX: usize = 2 * crate::queue::TENANT_ATTEMPTS_MAX;
 /// Maximum number of watch events between two writes.
 const EVENTS_PER_TURN: usize = 512;
 /// Maximum number of plans of a lane between two yields to other tasks. After a change of leaders, most plans are empty.
@@ -105,7 +105,7 @@ impl Actor {
             let mut must_yield = false;
             for lane in Lane::ALL {
                 let mut plans = PLANS_PER_TURN;
-                while self.has_zones && self.queue(lane).in_progress() < WRITES_MAX {
+                while self.has_zones && self.queue(lane).in_progress() < LANE_ATTEMPTS_MAX {
                     let Some(write) = self.next_write(lane, &mut plans) else {
                         break;
                     };
@@ -121,7 +121,7 @@ impl Actor {
             // A lane that cannot start a write would not take the retry, and the loop would spin.
             let can_write = self.client.is_some() && self.has_zones;
             let queues = self.queues.iter();
-            let open = queues.filter(|queue| can_write && queue.in_progress() < WRITES_MAX);
+            let open = queues.filter(|queue| can_write && queue.in_progress() < LANE_ATTEMPTS_MAX);
             let next_retry = open.filter_map(WorkQueue::next_retry).min();
             tokio::select! {
                 () = inbox.changed.notified() => {
@@ -179,7 +179,7 @@ impl Actor {
             for lane in Lane::ALL {
                 self.add_at_once(lane, &service);
             }
-            self.publisher.mark_stale([service]);
+            self.publisher.mark_changed([service]);
         }
         if pending.is_complete {
             let services = self.state.complete();
@@ -210,7 +210,7 @@ impl Actor {
         if self.state.lists() != lists {
             // Those in the listed namespace were skipped until now.
             let services = self.state.all();
-            self.publisher.mark_stale(services.iter().cloned());
+            self.publisher.mark_changed(services.iter().cloned());
             self.enqueue(services);
         }
     }
@@ -223,14 +223,14 @@ impl Actor {
                     self.add(Lane::Service, service);
                     self.add_at_once(Lane::Slices, service);
                 }
-                self.publisher.mark_stale(services);
+                self.publisher.mark_changed(services);
             }
             WatchEvent::Slice(watch, event) => {
                 let services = self.state.apply_slice(watch, *event);
                 for service in &services {
                     self.add(Lane::Slices, service);
                 }
-                self.publisher.mark_stale(services);
+                self.publisher.mark_changed(services);
             }
             // Dropping the mark records that the earlier events have taken effect.
             WatchEvent::CaughtUp(mark) => drop(mark),
@@ -249,8 +249,10 @@ impl Actor {
     }
 
     fn on_tick(&mut self) {
-        let overdue = self.state.find_overdue(Instant::now().into_std());
-        self.publisher.mark_stale(overdue);
+        let now = Instant::now().into_std();
+        let overdue = self.state.mark_overdue(now);
+        self.state.abandon_stale_slices(now);
+        self.publisher.mark_changed(overdue);
         let stale = self.state.stale_count() as u64;
         self.metrics.stale.store(stale, Ordering::Relaxed);
         self.publish_pods();
@@ -291,7 +293,8 @@ impl Actor {
     fn add(&mut self, lane: Lane, service: &ObjectRef) {
         self.queue(lane).add(service);
         if lane == Lane::Slices && self.client.is_some() {
-            self.state.expect_slices(service, Instant::now().into_std());
+            self.state
+                .start_overdue_timer(service, Instant::now().into_std());
         }
     }
 
@@ -338,8 +341,8 @@ impl Actor {
         {
             self.state.finish_deletion(&service);
         }
-        if self.state.set_succeeded(lane, &service) {
-            self.publisher.mark_stale([service]);
+        if self.state.clear_failure(lane, &service) {
+            self.publisher.mark_changed([service]);
         }
     }
 
@@ -365,16 +368,16 @@ impl Actor {
         let outcome = match &failure {
             None => {
                 self.log_conflict(lane, &service);
-                self.state.set_succeeded(lane, &service);
+                self.state.clear_failure(lane, &service);
                 Outcome::Written
             }
             Some(failure) => {
                 self.log_failure(&service, failure);
                 // The end of a term cancels its writes.
                 if self.client.is_some() {
-                    let times = (began.into_std(), now.into_std());
+                    let (began, now) = (began.into_std(), now.into_std());
                     self.state
-                        .set_failed(lane, &service, failure, unwritten, times);
+                        .set_failed(lane, &service, failure, unwritten, began, now);
                 }
                 Outcome::Failed(failure.retry_after)
             }
@@ -385,7 +388,7 @@ impl Actor {
         if has_new_service {
             self.add_at_once(Lane::Slices, &service);
         }
-        self.publisher.mark_stale([service]);
+        self.publisher.mark_changed([service]);
     }
 
     fn log_failure(&self, service: &ObjectRef, failure: &Failure) {

@@ -14,7 +14,7 @@ pub(super) struct Publisher {
 }
 
 impl Publisher {
-    pub(super) fn mark_stale(&mut self, services: impl IntoIterator<Item = ObjectRef>) {
+    pub(super) fn mark_changed(&mut self, services: impl IntoIterator<Item = ObjectRef>) {
         self.stale.extend(services);
     }
 

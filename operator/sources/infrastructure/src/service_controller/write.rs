@@ -110,7 +110,12 @@ async fn execute(client: &Client, pool: &PoolKey, write: Write) -> Executed {
                 Err(failure) => Err(failure),
             }
         }
-        Write::DeleteService(object, uid) => {
+        Write::DeleteService(object, uid, replacement) => {
+            if let Some(replacement) = replacement
+                && let Err(failure) = try_creation(client, &object, &replacement).await
+            {
+                return (None, Some(failure));
+            }
             let remaining = delete::<Service>(client, &object, &uid).await;
             remaining.map(|remaining| match remaining {
                 Some(service) => Written::Service(Box::new(service), None),
@@ -136,6 +141,32 @@ async fn execute(client: &Client, pool: &PoolKey, write: Write) -> Executed {
         Ok(written) => (Some(written), None),
         Err(failure) => (None, Some(failure)),
     }
+}
+
+/// Sends a replacement as a dry run. If it were refused later, the Gateway would have no Service.
+async fn try_creation(
+    client: &Client,
+    object: &ObjectRef,
+    service: &Service,
+) -> Result<(), Failure> {
+    let api: Api<Service> = Api::namespaced(client.clone(), &object.namespace);
+    let params = kube::api::PostParams {
+        dry_run: true,
+        field_manager: Some(crate::requests::FIELD_MANAGER.into()),
+    };
+    let trial = async {
+        match api.create(&params, service).await {
+            Ok(_) => Ok(()),
+            // The API server checks the name after admission.
+            Err(kube::Error::Api(status)) if status.code == 409 => Ok(()),
+            Err(error) => Err(error),
+        }
+    };
+    let ObjectRef { namespace, name } = object;
+    let action = format!("replace Service {namespace}/{name}, so it stays until you delete it");
+    with_timeout(trial)
+        .await
+        .map_err(|failure| failure.during(action))
 }
 
 /// Accepts what admission has made of a slice, unless it still sends connections to a removed shard.

@@ -23,8 +23,9 @@ pub(super) enum Start {
 }
 
 /// The events of one watch request. Dropping it closes its connection.
-pub(super) struct Events {
+pub(super) struct OpenWatch {
     lines: BoxStream<'static, std::io::Result<String>>,
+    start: Start,
     /// When the head of the response arrived.
     pub(super) opened_at: Instant,
     /// When the server ends the watch at the latest.
@@ -33,7 +34,7 @@ pub(super) struct Events {
     pub(super) known_version: u64,
 }
 
-impl Events {
+impl OpenWatch {
     /// Opens a watch that the server ends after some seconds.
     pub(super) async fn open<K: Watched, M>(
         client: Client,
@@ -64,10 +65,16 @@ impl Events {
         let opened_at = Instant::now();
         Ok(Self {
             lines: body.lines().boxed(),
+            start,
             opened_at,
             ends_at: opened_at + Duration::from_secs(seconds.into()),
             known_version: 0,
         })
+    }
+
+    /// Whether another watch has delivered changes or a bookmark while this request waited.
+    pub(super) fn began_late(&self) -> bool {
+        matches!(self.start, Start::After(version) if version < self.known_version)
     }
 
     /// Returns the next event, or `None` at the end of the watch. Cancel safety: safe.

@@ -8,16 +8,18 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use kube::api::WatchEvent;
 use tokio::time::{Instant, sleep_until};
 
 use super::backoff::Backoff;
-use super::events::{Events, Start, WATCH_SECONDS};
+use super::events::{OpenWatch, Start, WATCH_SECONDS};
 use super::quiet::{self, Verdict};
 use super::{Collection, ListWatch, Outcome, WatchError, Watched};
 use crate::client::reconnected;
 use crate::jitter::between;
 
-/// Age at which a watch gets a successor. That has the time of a whole request until the end.
+/// Age at which a watch gets a successor. This leaves one request timeout before the server ends
+/// the watch.
 const RENEWAL_AGE: Range<Duration> = Duration::from_secs(150)..Duration::from_secs(210);
 /// Silence after which a watch gets a successor, because its connection may be lost. The API server
 /// sends a bookmark each minute, but only if its cache has a newer version than the watch began at.
@@ -41,7 +43,7 @@ struct Renewal {
 }
 
 impl Renewal {
-    fn of(current: Option<&Events>) -> Self {
+    fn of(current: Option<&OpenWatch>) -> Self {
         let now = Instant::now();
         Self {
             due_at: current.map_or(now, |events| events.opened_at + between(RENEWAL_AGE)),
@@ -61,12 +63,14 @@ impl Renewal {
     }
 
     /// Schedules the next attempt, or returns the error if the current watch must end too.
-    fn failed(&mut self, error: WatchError, current: Option<&Events>) -> Result<(), WatchError> {
+    fn failed(&mut self, error: WatchError, current: Option<&OpenWatch>) -> Result<(), WatchError> {
         let now = Instant::now();
         let is_open = current.is_some_and(|events| now < events.ends_at);
         let is_refused = matches!(error.code(), Some(400..500));
+        let is_silent = now >= self.silent_at();
         // An overloaded server explains the failure, so the silence may be that of a quiet kind.
-        if !is_open || !error.is_overload() && (is_refused || now >= self.silent_at()) {
+        let can_keep_current = is_open && (error.is_overload() || !(is_refused || is_silent));
+        if !can_keep_current {
             return Err(error);
         }
         if self.backoff.failures() == 0 {
@@ -84,18 +88,25 @@ impl ListWatch {
     pub(super) async fn follow<K: Watched, M: Send>(
         &mut self,
         collection: &Collection<'_, K, M>,
-        mut current: Option<Events>,
+        mut current: Option<OpenWatch>,
     ) -> Result<(), WatchError> {
         let (mut sessions, mut reconnects) = (self.sessions.clone(), self.session.reconnects);
         let mut renewal = Renewal::of(current.as_ref());
-        let mut successor: Option<BoxFuture<'_, Result<Events, WatchError>>> = None;
+        let mut successor: Option<BoxFuture<'_, Result<OpenWatch, WatchError>>> = None;
         let mut check: Option<BoxFuture<'_, Result<Verdict, WatchError>>> = None;
         loop {
             tokio::select! {
                 biased;
-                event = or_never(current.as_mut().map(Events::next::<K>)) => {
+                event = or_never(current.as_mut().map(OpenWatch::next::<K>)) => {
                     let (before, known) = (self.version, current.as_ref().map(|open| open.known_version));
                     match event? {
+                        // The version has expired while the successor waited. The watch before it
+                        // has reached a newer one, so no list is needed yet.
+                        Some(WatchEvent::Error(status))
+                            if status.code == 410 && current.as_ref().is_some_and(OpenWatch::began_late) =>
+                        {
+                            (current, renewal.due_at) = (None, Instant::now());
+                        }
                         Some(event) => {
                             self.apply(collection, event, known.unwrap_or_default()).await?;
                             renewal.heard_at = Instant::now();
@@ -141,7 +152,7 @@ impl ListWatch {
                 }
                 () = sleep_until(renewal.at()), if successor.is_none() => {
                     let (client, start) = (self.api_server.client(), Start::After(self.version));
-                    successor = Some(Events::open(client, collection, start, WATCH_SECONDS).boxed());
+                    successor = Some(OpenWatch::open(client, collection, start, WATCH_SECONDS).boxed());
                 }
                 () = sleep_until(self.quiet.due_at), if check.is_none() => {
                     let client = self.api_server.client();
@@ -152,7 +163,7 @@ impl ListWatch {
     }
 
     /// Returns the time for the next request after the server has ended a watch.
-    fn next_watch_at(&mut self, ended: Option<Events>) -> Instant {
+    fn next_watch_at(&mut self, ended: Option<OpenWatch>) -> Instant {
         match ended.filter(|events| events.opened_at.elapsed() < SHORT_WATCH) {
             Some(short) => {
                 short.opened_at + self.short_watches.next_delay().max(WATCH_INTERVAL_MIN)

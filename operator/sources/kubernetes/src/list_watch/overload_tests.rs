@@ -24,6 +24,8 @@ struct Server {
     rejection: Option<u16>,
     /// Watches that began earlier get no more events.
     silenced_at: Option<Instant>,
+    /// A watch that begins before this version gets 410.
+    oldest_version: u64,
     requests: usize,
     /// What the receiver of the watch has got.
     lists: usize,
@@ -59,6 +61,10 @@ async fn answer(
         let metadata = json!({"resourceVersion": (newest + 1).to_string()});
         return (200, once(json!({"metadata": metadata, "items": items})));
     };
+    if number("resourceVersion=").is_some_and(|version| version < server.lock().oldest_version) {
+        let expired = json!({"kind": "Status", "code": 410});
+        return (200, once(json!({"type": "ERROR", "object": expired})));
+    }
     let added = |version| json!({"type": "ADDED", "object": pod(version)});
     let mut initial = Vec::new();
     if query.contains("sendInitialEvents") {
@@ -219,4 +225,17 @@ async fn a_catch_up_needs_one_request_of_a_slow_server() {
     assert_eq!(api_server.watches_behind(), [""; 0]);
     assert!(arrives(&server, 1).await);
     assert_eq!(server.lock().requests, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_successor_whose_version_expires_while_it_waits_causes_no_list() {
+    let (api_server, server) = start().await;
+    server.lock().delay = Duration::from_secs(20);
+    api_server.reconnect();
+    pass(5).await;
+    assert!(arrives(&server, 1).await);
+    server.lock().oldest_version = 2;
+    pass(60).await;
+    assert!(arrives(&server, 1).await);
+    assert_eq!(server.lock().lists, 1);
 }

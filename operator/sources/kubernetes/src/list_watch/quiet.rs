@@ -9,7 +9,7 @@ use kube::api::{Request, WatchEvent};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
 
-use super::events::{Events, Start};
+use super::events::{OpenWatch, Start};
 use super::requests::{PAGE_SIZE, newest_version, parse_version};
 use super::{CATCH_UP_SECONDS, Collection, END_DELAY, FEW_OBJECTS, WatchError, Watched, decode};
 use crate::jitter::between;
@@ -101,7 +101,7 @@ async fn is_bookmarked<K: Watched, M>(
     newest: u64,
 ) -> Result<bool, WatchError> {
     let start = Start::After(version);
-    let mut events = Events::open(client.clone(), collection, start, CATCH_UP_SECONDS).await?;
+    let mut events = OpenWatch::open(client.clone(), collection, start, CATCH_UP_SECONDS).await?;
     while let Some(WatchEvent::Bookmark(bookmark)) =
         timeout_at(events.ends_at + END_DELAY, events.next::<K>()).await??
     {

@@ -7,7 +7,7 @@ use operator_kubeconfig::REQUEST_TIMEOUT;
 use tokio::time::{timeout, timeout_at};
 
 use super::backoff::Backoff;
-use super::events::{Events, Start, WATCH_SECONDS};
+use super::events::{OpenWatch, Start, WATCH_SECONDS};
 use super::{
     CATCH_UP_SECONDS, Collection, END_DELAY, LASTING_FAILURES, ListForm, ListWatch, Update,
     WatchError, Watched, decode,
@@ -29,7 +29,7 @@ struct Listed {
     version: u64,
     objects: usize,
     /// The request of a streamed list, which continues as a watch.
-    watch: Option<Events>,
+    watch: Option<OpenWatch>,
 }
 
 impl ListWatch {
@@ -37,7 +37,7 @@ impl ListWatch {
     pub(super) async fn list<K: Watched, M>(
         &mut self,
         collection: &Collection<'_, K, M>,
-    ) -> Result<Option<Events>, WatchError> {
+    ) -> Result<Option<OpenWatch>, WatchError> {
         let listed = match self.try_streamed_list(collection).await? {
             Some(listed) => listed,
             None => self.paged_list(collection).await.inspect_err(|_| {
@@ -69,8 +69,14 @@ impl ListWatch {
         match error.code() {
             // A paged list would get the same answer.
             Some(401 | 403 | 404) => Err(error),
-            // Usually overload. If it lasts, the watch cache may be the cause, which a paged list does not need.
-            Some(429 | 503) if self.failures() < LASTING_FAILURES => Err(error),
+            // Usually overload, so the caller backs off first. If it lasts, the watch cache may be
+            // the cause, which a paged list does not need.
+            Some(429 | 503 | 504) => {
+                if self.failures() + 1 >= LASTING_FAILURES {
+                    self.list_form = ListForm::PagedWhileItWorks;
+                }
+                Err(error)
+            }
             // The feature gate is off, so the request is invalid.
             Some(400 | 422) => {
                 self.list_form = ListForm::Paged;
@@ -91,7 +97,7 @@ impl ListWatch {
         collection: &Collection<'_, K, M>,
     ) -> Result<Listed, WatchError> {
         let client = self.api_server.client();
-        let mut events = Events::open(client, collection, Start::List, WATCH_SECONDS).await?;
+        let mut events = OpenWatch::open(client, collection, Start::List, WATCH_SECONDS).await?;
         collection.send_event(Event::Init).await;
         let mut objects = 0;
         while let Some(event) = timeout(REQUEST_TIMEOUT, events.next::<K>()).await?? {
@@ -150,7 +156,7 @@ impl ListWatch {
         version: u64,
     ) -> Result<(), WatchError> {
         let (client, start) = (self.api_server.client(), Start::After(self.version));
-        let mut events = Events::open(client, collection, start, CATCH_UP_SECONDS).await?;
+        let mut events = OpenWatch::open(client, collection, start, CATCH_UP_SECONDS).await?;
         let mut deadline = events.ends_at + END_DELAY;
         while self.version < version {
             let Some(event) = timeout_at(deadline, events.next::<K>()).await?? else {

@@ -164,6 +164,7 @@ impl Site {
         let message = format!("cannot {action}: {DENIED}");
         let degraded = self.condition(api::condition::types::DEGRADED);
         assert!(degraded.contains(&message), "{degraded}");
+        assert!(self.pool.failing_writes().contains(&message));
         let events = self.fake.events();
         let matching = events.iter().filter(|event| event["note"] == message);
         assert_eq!(matching.count(), 1, "{events:?}");
@@ -487,4 +488,132 @@ async fn an_xbackend_gets_an_event_if_its_service_is_refused() {
     let event = site.fake.events().pop().unwrap();
     assert_eq!(event["regarding"]["name"], "shop");
     assert!(event["note"].as_str().unwrap().contains(DENIED));
+}
+
+/// A tenant can cause this with a policy in its namespace.
+#[tokio::test(start_paused = true)]
+async fn the_pool_can_limit_its_wait_for_stale_slices() {
+    let mut site = Site::start().await;
+    site.services.set(DesiredService {
+        stale_wait: Some(Duration::from_secs(600)),
+        ..desired()
+    });
+    site.refuse(SLICES, 403);
+    site.edit(POOLS, "default", |pool| pool["spec"]["workers"] = json!(2));
+    pass(1).await;
+    site.replace_pod(2);
+    pass(590).await;
+    assert_eq!(
+        (site.open_gates(), site.partition()),
+        (vec![0, 1], json!(1))
+    );
+    pass(25).await;
+    assert_eq!(
+        (site.open_gates(), site.partition()),
+        (vec![0, 1, 2], json!(0))
+    );
+    site.assert_problem(Reason::EndpointsStale, DENIED);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_webhook_for_pods_delays_all_gates_only_once() {
+    let site = Site::start().await;
+    site.fake.admit(|review| {
+        if review.kind == PODS {
+            review.delay = Duration::from_secs(10);
+        }
+    });
+    (0..3).for_each(|shard| site.replace_pod(shard));
+    pass(36).await;
+    assert_eq!(site.open_gates(), [0, 1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_cannot_start_reports_its_refused_write() {
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use kube::api::{Patch, PatchParams};
+
+    let fake = FakeApiServer::new();
+    let metadata = json!({"name": "default", "namespace": pool().namespace});
+    let (version, kind) = ("shardway.dev/v1alpha1", "ShardPool");
+    fake.put(
+        POOLS,
+        json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": {}}),
+    );
+    fake.admit(|review| review.refusal = (review.kind == "configmaps").then_some(403));
+    let own = crate::OwnWrites::start(fake.client(), pool(), "test");
+    let api: kube::Api<ConfigMap> = kube::Api::namespaced(own.client(), &pool().namespace);
+    let patch = Patch::Apply(json!({"metadata": {"name": "trust"}}));
+    let params = PatchParams::apply("test");
+    let error = api.patch("trust", &params, &patch).await.unwrap_err();
+    assert!(error.to_string().contains(DENIED), "{error}");
+    pass(2).await;
+    let message = format!("cannot write configmaps/trust: {DENIED}");
+    let ready = &fake.get(POOLS, "default")["status"]["conditions"][0];
+    assert_eq!([&ready["status"], &ready["message"]], ["False", &message]);
+    assert_eq!(fake.events()[0]["note"], message);
+
+    fake.admit(|_| {});
+    api.patch("trust", &params, &patch).await.unwrap();
+    assert_eq!(own.failures(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_list_of_ports_is_retried_soon_and_stays_empty_with_the_amazon_cni() {
+    for (is_amazon, is_automatic, has_list) in [
+        (false, true, true),
+        (true, true, false),
+        (true, false, true),
+    ] {
+        let fake = FakeApiServer::new();
+        fake.put(
+            "networkpolicies",
+            json!({"metadata": {"name": "ports"}, "spec": {}}),
+        );
+        if is_amazon {
+            let api =
+                json!({"metadata": {"name": "v1alpha1"}, "groupVersion": "", "resources": []});
+            fake.put("networking.k8s.aws", api);
+        }
+        fake.fail(500, "lost", 1);
+        let list = crate::PortList::start("system", "ports", is_automatic);
+        list.lead(Some(fake.client()));
+        list.set([api::PortKey::tcp(2500)].into(), true);
+        pass(3).await;
+        let rules = &fake.get("networkpolicies", "ports")["spec"]["ingress"];
+        assert_eq!(rules.is_array(), has_list, "{is_amazon} {is_automatic}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_stays_while_its_replacement_is_refused() {
+    let mut site = Site::start().await;
+    site.fake.admit(|review| {
+        review.refusal = review.object["spec"]["loadBalancerClass"]
+            .is_string()
+            .then_some(422);
+    });
+    let uid = |site: &Site| site.fake.get(SERVICES, SERVICE)["metadata"]["uid"].take();
+    let (before, mut with_class) = (uid(&site), desired());
+    with_class.settings.load_balancer_class = Some("a/b".into());
+    site.services.set(with_class);
+    pass(100).await;
+    assert_eq!(uid(&site), before);
+    site.assert_problem(Reason::Invalid, DENIED);
+    site.fake.admit(|_| {});
+    pass(31).await;
+    assert_ne!(uid(&site), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slice_gets_the_label_of_its_service_back() {
+    let site = Site::start().await;
+    for changed in [json!("other"), json!("")] {
+        site.edit(SLICES, SLICE, |slice| {
+            slice["metadata"]["labels"][api::SERVICE_NAME_LABEL] = changed
+        });
+        pass(1).await;
+        let labels = site.fake.get(SLICES, SLICE)["metadata"]["labels"].take();
+        assert_eq!(labels[api::SERVICE_NAME_LABEL], SERVICE);
+    }
 }

@@ -165,6 +165,24 @@ impl FakeApiServer {
         self.state.lock().writes.clone()
     }
 
+    /// Answers the creation of an object whose name is taken.
+    fn dry_run(&self, kind: &str, object: Value) -> Response {
+        let mut review = Review {
+            kind,
+            is_deletion: false,
+            object,
+            delay: Duration::ZERO,
+            refusal: None,
+        };
+        if let Some(rule) = &self.state.lock().rule {
+            rule(&mut review);
+        }
+        review.refusal.map_or_else(
+            || status(409, "already exists"),
+            |code| status(code, "denied by the test"),
+        )
+    }
+
     async fn respond(&self, request: http::Request<Body>) -> Response {
         let (parts, body) = request.into_parts();
         let path = parts.uri.path().to_owned();
@@ -173,6 +191,11 @@ impl FakeApiServer {
         let is_list = KINDS.contains(names.last().unwrap());
         if query.contains("sendInitialEvents") {
             return status(400, "lists are not streamed");
+        }
+        if is_list && parts.method == http::Method::POST {
+            assert!(query.contains("dryRun=All"), "{query}");
+            let object = serde_json::from_slice(&body.collect_bytes().await.unwrap()).unwrap();
+            return self.dry_run(names.last().unwrap(), object);
         }
         if is_list {
             let kind = *names.last().unwrap();
