@@ -171,6 +171,7 @@ fn a_client_cannot_send_the_identity_header_on_any_path() {
         ("X-User", "forged"),
         ("x-user", "forged"),
         ("x_user", "forged"),
+        ("x.user", "forged"),
         ("transfer-encoding", "chunked"),
         ("trailer", "x-user"),
     ];

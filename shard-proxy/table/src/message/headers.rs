@@ -93,7 +93,7 @@ fn survey(headers: &Headers, is_request: bool) -> Found {
             b"cookie" => found.cookie = true,
             b"cdn-loop" => found.cdn_loop = true,
             name if is_request => {
-                found.about_client |= has_underscore(name) || is_about_client(name);
+                found.about_client |= can_be_alias(name) || is_about_client(name);
             }
             _ => {}
         }
@@ -286,13 +286,13 @@ fn is_about_client(name: &[u8]) -> bool {
         )
 }
 
-/// RFC 9110 allows underscores in names, so they are forwarded. But CGI and similar interfaces treat `_` and `-` as equal:
+/// RFC 9110 allows underscores in names, so they are forwarded. But CGI and similar interfaces treat `_`, `.` and `-` as equal:
 /// names such as `X_Forwarded_For`, which they would read as a protected header, are removed.
 #[inline]
 fn remove_about_client(headers: &mut Headers) {
     headers.retain(|name| {
         let name = name.as_bytes();
-        let is_alias = has_underscore(name) && {
+        let is_alias = can_be_alias(name) && {
             let plain = with_dashes(name);
             is_protected(&plain) || plain == b"transfer-encoding"
         };
@@ -300,28 +300,48 @@ fn remove_about_client(headers: &mut Headers) {
     });
 }
 
+/// The bytes of a name that CGI can read as `-`. PHP does so with `.`, and some servers with each
+/// byte that is not a letter or a digit. A table costs a request fewer instructions than comparisons.
+const IS_LIKE_DASH: [bool; 256] = {
+    let mut table = [false; 256];
+    let mut byte = 0;
+    while byte < table.len() {
+        table[byte] = !(byte as u8).is_ascii_alphanumeric() && byte as u8 != b'-';
+        byte += 1;
+    }
+    table
+};
+
 #[inline]
-fn has_underscore(name: &[u8]) -> bool {
-    name.iter().fold(false, |has, byte| has | (*byte == b'_'))
+fn can_be_alias(name: &[u8]) -> bool {
+    name.iter().any(|byte| IS_LIKE_DASH[usize::from(*byte)])
+}
+
+#[inline]
+fn as_cgi_reads(byte: u8) -> u8 {
+    if IS_LIKE_DASH[usize::from(byte)] {
+        b'-'
+    } else {
+        byte
+    }
 }
 
 fn with_dashes(name: &[u8]) -> Vec<u8> {
-    name.iter()
-        .map(|byte| if *byte == b'_' { b'-' } else { *byte })
-        .collect()
+    name.iter().copied().map(as_cgi_reads).collect()
 }
 
-/// Removes a header, and those that CGI reads as the same one because they differ only in `_` and `-`.
+/// Removes a header, and those that CGI reads as the same one.
 #[inline]
 pub fn remove_with_aliases(headers: &mut Headers, name: &str) {
     headers.retain(|other| other.as_bytes().len() != name.len() || !is_alias(other.as_str(), name));
 }
 
-/// Whether two lower-case header names are equal if `_` counts as `-`.
+/// Whether two lower-case header names are equal if `_`, `.` and other signs count as `-`.
 #[inline]
 pub fn is_alias(name: &str, other: &str) -> bool {
-    let plain = |byte| if byte == b'_' { b'-' } else { byte };
-    name.bytes().map(plain).eq(other.bytes().map(plain))
+    name.bytes()
+        .map(as_cgi_reads)
+        .eq(other.bytes().map(as_cgi_reads))
 }
 
 /// Removes hop-by-hop headers from a response.
