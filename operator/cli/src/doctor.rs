@@ -116,6 +116,7 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         platform::architectures,
         load_balancer::check,
         installation::pods,
+        installation::failed_writes,
         installation::spread,
         upgrade::workers,
         upgrade::connections,

@@ -124,6 +124,7 @@ impl Pods {
             .api()
             .portforward(pod, &[ADMIN_PORT])
             .await
+            .map_err(super::lists::readable)
             .with_context(|| format!("forward to port {ADMIN_PORT} of pod {pod}"))?;
         let stream = forwarder
             .take_stream(ADMIN_PORT)

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use api::condition::{Reason, types};
 use serde_json::Value;
 
 use super::facts::Facts;
 use super::platform::{ZONE, usable};
 use super::{Check, Finding};
-use crate::objects::{conditions, is_true, text};
+use crate::objects::{conditions, is_true, list, text};
 
 const PODS: Check = Check("installation");
 
@@ -52,6 +53,34 @@ pub(super) fn pods(facts: &Facts) -> Vec<Finding> {
 }
 
 /// `None` for a pod that is ready.
+/// The Gateways whose Service or EndpointSlices cannot be written. A dry run repeats only the
+/// existing objects, so it would miss a refused edit.
+pub(super) fn failed_writes(facts: &Facts) -> Vec<Finding> {
+    const SHOWN_MAX: usize = 5;
+    let installation = facts.installation.iter();
+    let gateways = installation.flat_map(|installation| installation.gateways.iter().flatten());
+    let failing = gateways.filter_map(|gateway| {
+        let condition = list(&gateway["status"]["conditions"]).find(|condition| {
+            let reason = condition["reason"].as_str().and_then(Reason::parse);
+            condition["type"] == types::PROGRAMMED
+                && matches!(
+                    reason,
+                    Some(Reason::NoResources | Reason::WriteFailed | Reason::EndpointsStale)
+                )
+        })?;
+        let [namespace, name] =
+            ["namespace", "name"].map(|field| text(&gateway["metadata"][field]));
+        Some(Check("writes").error(
+            format!(
+                "Gateway {namespace}/{name}: {}",
+                text(&condition["message"])
+            ),
+            "see runbooks/refused-write.md",
+        ))
+    });
+    failing.take(SHOWN_MAX).collect()
+}
+
 fn of_pod(pod: &Value, namespace: &str) -> Option<Finding> {
     const WAIT: &str = "wait, and run this command again";
     let (name, status) = (text(&pod["metadata"]["name"]), &pod["status"]);

@@ -184,7 +184,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
         all.iter()
             .find_map(|(controller, settings)| match controller {
                 Controller::AwsLoadBalancer(container) if controller.targets_pods(*settings) => {
-                    without_slices(container)
+                    check_reads_slices(container)
                 }
                 _ => None,
             }),
@@ -266,12 +266,10 @@ fn controller<'v>(facts: &'v Facts, settings: Settings) -> Option<Controller<'v>
         return Some(Controller::AwsAutoMode);
     }
     let mut services = facts.balanced.iter().flatten();
-    let unknown = std::iter::once_with(|| {
-        services
-            .any(|service| service["status"]["loadBalancer"]["ingress"][0].is_object())
-            .then_some(Controller::Unknown)
-    });
-    of_pods.chain(of_nodes).chain(unknown.flatten()).next()
+    let has_address =
+        services.any(|service| service["status"]["loadBalancer"]["ingress"][0].is_object());
+    let known = of_pods.chain(of_nodes).next();
+    known.or(has_address.then_some(Controller::Unknown))
 }
 
 /// The value of a flag in the arguments of a container; empty for a flag without a value.
@@ -291,7 +289,7 @@ fn flag<'v>(container: &'v Value, name: &str) -> Option<&'v str> {
 }
 
 /// The Services of Gateways have no selector, so the controller must read their EndpointSlices.
-fn without_slices(container: &Value) -> Option<Finding> {
+fn check_reads_slices(container: &Value) -> Option<Finding> {
     let image = text(&container["image"]);
     let version = numbers(image.split_once(":v").map_or("", |(_, tag)| tag));
     let reads_slices = flag(container, "--enable-endpoint-slices")

@@ -114,6 +114,7 @@ type Mistake = (fn(&mut Facts), &'static str);
 
 #[rustfmt::skip] // a table
 const MISTAKES: &[Mistake] = &[
+    (|facts| installed(facts).gateways = Ok(vec![json!({"metadata": {"namespace": "a", "name": "web"}, "status": {"conditions": [{"type": "Programmed", "reason": "NoResources", "message": "exceeded quota"}]}})]), "error   writes: Gateway a/web: exceeded quota"),
     (|of| of.version = "v1.32.9".into(), "error   Kubernetes: v1.32.9 is too old"),
     (|of| crd(of, Kind::HttpRoute)["spec"] = Value::Null, "error   Gateway API: the CRDs of HTTPRoute are missing"),
     (|of| crd(of, Kind::BackendTlsPolicy)["spec"]["versions"][0]["name"] = json!("v1alpha3"), "sends clear text"),
@@ -123,7 +124,7 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).shards = Ok(["a", "a"].map(pod).into()), "2 of 2 shards are in node a"),
     (|of| installed(of).operators = ["a", "c", "c"].map(pod).into(), "2 of 3 operators are in node c"),
     (|of| installed(of).operators[0]["status"] = Value::Null, "error   installation: pod p is not ready"),
-    (|of| installed(of).pool.as_mut().unwrap()["spec"]["loadBalancerDelaySeconds"] = Value::Null, "fix: set pool.loadBalancerDelaySeconds=220"),
+    (|facts| installed(facts).pool.as_mut().unwrap()["spec"]["loadBalancerDelaySeconds"] = Value::Null, "fix: set pool.loadBalancerDelaySeconds=220"),
     (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"]["annotations"] = json!({}), "the Services get none"),
     (|of| installed(of).pool.as_mut().unwrap()["spec"]["service"] = json!({}), "internal by default"),
     (|of| of.controllers.as_mut().unwrap()[0]["spec"]["containers"][0]["image"] = json!("lbc:v2.13.4"), "does not read EndpointSlices"),
@@ -142,11 +143,11 @@ const MISTAKES: &[Mistake] = &[
     (|of| installed(of).shard_dumps = Ok(vec![dump(0, 9_000), dump(1, 6_988)]), "warning upgrade: the limit of open files lets shard-1 accept 6988 of 16384"),
     (|of| installed(of).shard_dumps = Ok(vec![json!({"shard": 0, "version": "0.1.0"})]), "note    upgrade: since 0.2.0, shardway revisions"),
     (|of| installed(of).shard_dumps = Err("no portforward".into()), "skipped upgrade: no portforward"),
-    (|of| old_crds(of, json!({})), "fix: kubectl apply"),
-    (|of| old_crds(of, json!({"labels": {"addonmanager.kubernetes.io/mode": "Reconcile"}})), "fix: the add-on manager of the cluster manages"),
-    (|of| old_crds(of, json!({"managedFields": [{"manager": "ingress-operator", "fieldsV1": {"f:spec": {"f:versions": {}}}}]})), "fix: ingress-operator manages"),
-    (|of| label(of, 0, "kubernetes.io/os", "windows"), "warning nodes: 2 accept pods"),
-    (|of| { label(of, 0, "kubernetes.io/arch", "arm64"); label(of, 1, "kubernetes.io/arch", "amd64"); }, "note    nodes: they have the architectures amd64, arm64"),
+    (|facts| old_crds(facts, json!({})), "fix: kubectl apply"),
+    (|facts| old_crds(facts, json!({"labels": {"addonmanager.kubernetes.io/mode": "Reconcile"}})), "fix: the add-on manager of the cluster manages"),
+    (|facts| old_crds(facts, json!({"managedFields": [{"manager": "ingress-operator", "fieldsV1": {"f:spec": {"f:versions": {}}}}]})), "fix: ingress-operator manages"),
+    (|facts| label(facts, 0, "kubernetes.io/os", "windows"), "warning nodes: 2 accept pods"),
+    (|facts| { label(facts, 0, "kubernetes.io/arch", "arm64"); label(facts, 1, "kubernetes.io/arch", "amd64"); }, "note    nodes: they have the architectures amd64, arm64"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 

@@ -58,7 +58,9 @@ pub(super) fn findings(attempts: &[Attempt], gaps: &[String], is_installed: bool
                 let stops_gateways = *actor == Actor::Operator
                     && match write.purpose {
                         Purpose::Shards | Purpose::Update => true,
-                        Purpose::NewGateway => gaps.is_empty() && always_fails(write, attempts),
+                        Purpose::NewGateway => {
+                            gaps.is_empty() && is_refused_everywhere(write, attempts)
+                        }
                     };
                 let who = who(*actor, is_installed);
                 let message = format!("{} is refused {who}: {message}", subject(write));
@@ -92,7 +94,7 @@ pub(super) fn findings(attempts: &[Attempt], gaps: &[String], is_installed: bool
 
 /// Whether no Gateway has an object of this kind, and no namespace accepts one. Otherwise, a
 /// refusal can be a quota that works as intended.
-fn always_fails(write: &Write, attempts: &[Attempt]) -> bool {
+fn is_refused_everywhere(write: &Write, attempts: &[Attempt]) -> bool {
     let mut of_gateways = attempts
         .iter()
         .filter(|other| other.write.kind == write.kind && other.write.purpose != Purpose::Shards);
@@ -120,12 +122,12 @@ fn subject(write: &Write) -> String {
 
 fn fix(purpose: Purpose, is_installed: bool) -> String {
     let values = match purpose {
-        Purpose::Shards if is_installed => "the values pool.*",
+        Purpose::Shards if is_installed => "the values pool.* or kubectl label",
         Purpose::Shards => "the values image.* and pool.*",
         Purpose::NewGateway | Purpose::Update => "the value pool.service",
     };
     format!(
-        "raise the quota or add an exception to the rule that the message names, or meet it with {values}; see docs/reference/installation.md#admission-and-quotas"
+        "raise the quota, repair the webhook, or add an exception to the rule that the message names, or meet it with {values}; see docs/reference/installation.md#admission-and-quotas"
     )
 }
 

@@ -117,13 +117,13 @@ fn chart_defaults(namespace: &str) -> anyhow::Result<(ShardPool, String, PodSett
     let image = text(&values["image"]["shardProxy"]["repository"]);
     let settings = dry_run::pod_settings(|name| match name {
         "SHARDWAY_SHARD_IMAGE" => Some(format!("{image}:{}", env!("CARGO_PKG_VERSION"))),
-        _ => required_variable(name, namespace, "shardway-operator-0"),
+        _ => placeholder_variable(name, namespace, "shardway-operator-0"),
     })?;
     Ok((pool, text(&values["gatewayClass"]["name"]), settings))
 }
 
 /// The variables without which no operator runs in a cluster. A pod gets some from the kubelet.
-fn required_variable(name: &str, namespace: &str, pod: &str) -> Option<String> {
+fn placeholder_variable(name: &str, namespace: &str, pod: &str) -> Option<String> {
     let value = match name {
         "SHARDWAY_SOURCE" => "kube",
         "SHARDWAY_POD_NAMESPACE" => namespace,
@@ -144,7 +144,7 @@ async fn of_installation(cluster: &Cluster, installation: &Installation) -> anyh
     let pod_name = text(&operator["metadata"]["name"]);
     let settings = dry_run::pod_settings(|name| {
         let value = Some(variable(operator, name)).filter(|value| !value.is_empty());
-        value.or_else(|| required_variable(name, &installation.namespace, &pod_name))
+        value.or_else(|| placeholder_variable(name, &installation.namespace, &pod_name))
     });
     let mut plan = Plan::default();
     plan.add_shards(&pool, settings);
