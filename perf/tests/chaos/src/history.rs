@@ -20,9 +20,9 @@ pub(crate) enum Event {
     FaultBegan(Process, Fault),
     FaultEnded(Process),
     /// The system has started, and the faults begin.
-    Storm,
+    FaultPhaseBegan,
     /// All faults have ended.
-    Calm,
+    FaultPhaseEnded,
     /// A write of a status or an EndpointSlice has changed what users see.
     Status(Tenant, Status),
     /// Its time is the moment at which the load balancer read the EndpointSlice.
@@ -80,6 +80,8 @@ pub(crate) enum Outcome {
         version: u64,
         backend: Tenant,
     },
+    /// 200 without the headers that name its route and its backend.
+    Unattributed,
     /// 403.
     Refused,
     /// 404.
@@ -97,8 +99,8 @@ impl Event {
             Self::Request(request) => Some(request.tenant),
             Self::FaultBegan(..)
             | Self::FaultEnded(_)
-            | Self::Storm
-            | Self::Calm
+            | Self::FaultPhaseBegan
+            | Self::FaultPhaseEnded
             | Self::Container(..)
             | Self::Stall(_)
             | Self::Note(_) => None,

@@ -113,7 +113,9 @@ fn main() -> ExitCode {
         (Some(Part::Hold { thread }), _) => world::hold_thread(*thread).map(|()| true),
         (Some(Part::Run { folder }), Some(settings)) => run::run(settings, folder),
         (Some(Part::Run { .. }), None) => Err(anyhow::anyhow!("a run needs --seed")),
-        (None, Some(settings)) => runner.run(settings),
+        (None, Some(settings)) => runner
+            .run(settings)
+            .map(|result| result != search::RunResult::Failed),
         (None, None) => {
             let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
             let first = flags.first.unwrap_or(now.as_secs());

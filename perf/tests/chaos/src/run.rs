@@ -13,8 +13,10 @@ use crate::settings::Settings;
 use crate::timeline;
 use crate::world::World;
 
-/// The time between two checks of the history, each of which reads all of it.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The time between two checks of the history while the processes settle.
+const SETTLING_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The time between two checks during the faults. Each check reads the whole history.
+const FAULTS_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Runs one seed, prints the result, and returns whether it has passed.
 pub(crate) fn run(settings: Settings, folder: &Path) -> anyhow::Result<bool> {
@@ -60,7 +62,7 @@ fn play(world: &mut World, settings: &Settings) -> anyhow::Result<Vec<Violation>
     if !violations.is_empty() {
         return Ok(violations);
     }
-    world.record(Event::Storm);
+    world.record(Event::FaultPhaseBegan);
     if let Some(plant) = settings.plant {
         world.plant(plant)?;
     }
@@ -81,7 +83,7 @@ fn play(world: &mut World, settings: &Settings) -> anyhow::Result<Vec<Violation>
             }
             None => world.advance()?,
         }
-        if checked.elapsed() > 3 * CHECK_INTERVAL {
+        if checked.elapsed() > FAULTS_CHECK_INTERVAL {
             checked = Instant::now();
             let violations = rules::check(&Rule::AT_ANY_TIME, world.history(), settings);
             if !violations.is_empty() {
@@ -89,7 +91,7 @@ fn play(world: &mut World, settings: &Settings) -> anyhow::Result<Vec<Violation>
             }
         }
     }
-    world.record(Event::Calm);
+    world.record(Event::FaultPhaseEnded);
     for edit in world.history().desired().last_edits() {
         world.edit(edit)?;
     }
@@ -106,7 +108,7 @@ fn settle(
     let began = Instant::now();
     loop {
         let checked = Instant::now();
-        while checked.elapsed() < CHECK_INTERVAL {
+        while checked.elapsed() < SETTLING_CHECK_INTERVAL {
             world.advance()?;
         }
         let history = world.history();

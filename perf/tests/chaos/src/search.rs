@@ -19,12 +19,21 @@ pub(crate) struct Runner {
     pub(crate) keeps_all: bool,
 }
 
+/// How a run has ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RunResult {
+    Passed,
+    Failed,
+    /// This machine cannot run it.
+    Skipped,
+}
+
 impl Runner {
     /// Runs the seeds from `first` on. A failed run does not end the search. Returns whether all
     /// have passed.
     pub(crate) fn search(&self, first: u64, budget: Duration, slack: u32) -> anyhow::Result<bool> {
         let began = Instant::now();
-        let (mut count, mut failed) = (0, Vec::new());
+        let (mut count, mut skipped, mut failed) = (0, 0, Vec::new());
         loop {
             let seed = first.wrapping_add(count);
             let settings = |length| Settings {
@@ -42,27 +51,34 @@ impl Runner {
             } else {
                 break;
             };
-            if !self.run(settings(length))? {
-                failed.push(seed);
+            match self.run(settings(length))? {
+                RunResult::Passed => {}
+                RunResult::Failed => failed.push(seed),
+                RunResult::Skipped => skipped += 1,
             }
             count += 1;
+            // Two seeds in a row have both stores.
+            if count == 2 && skipped == 2 {
+                break;
+            }
         }
         let seconds = began.elapsed().as_secs();
-        println!("chaos: {count} runs in {seconds} s; failed seeds: {failed:?}");
+        let runs = count - skipped;
+        println!("chaos: {runs} runs in {seconds} s, {skipped} skipped; failed seeds: {failed:?}");
         Ok(failed.is_empty())
     }
 
-    /// Returns whether the run has passed. If this machine cannot run it, it is reported as skipped.
-    pub(crate) fn run(&self, settings: Settings) -> anyhow::Result<bool> {
+    /// Runs one seed.
+    pub(crate) fn run(&self, settings: Settings) -> anyhow::Result<RunResult> {
         let Some(mut command) = unshare() else {
             perf_testing::skip_part(
                 "chaos: it needs iproute2, /dev/net/tun, and namespaces; run it as root with CAP_SYS_ADMIN",
             );
-            return Ok(true);
+            return Ok(RunResult::Skipped);
         };
         let (seed, store) = (settings.seed, settings.store());
         if store == Store::Etcd && Counterpart::Etcd.find().is_none() {
-            return Ok(true);
+            return Ok(RunResult::Skipped);
         }
         let folder = std::path::absolute(self.logs.join(format!("chaos-{seed}")))?;
         // It has the logs of an earlier run with this seed.
@@ -98,7 +114,11 @@ impl Runner {
         } else if !self.keeps_all {
             fs::remove_dir_all(folder)?;
         }
-        Ok(has_passed)
+        Ok(if has_passed {
+            RunResult::Passed
+        } else {
+            RunResult::Failed
+        })
     }
 }
 

@@ -48,8 +48,8 @@ fn line(at: Duration, event: &Event) -> String {
         Event::Edit(edit) => ("edit", format!("{edit:?}")),
         Event::FaultBegan(process, fault) => ("FAULT", format!("{process}: {fault:?}")),
         Event::FaultEnded(process) => ("FAULT", format!("{process}: ended")),
-        Event::Storm => ("run", "the faults begin".to_owned()),
-        Event::Calm => ("run", "the faults have ended".to_owned()),
+        Event::FaultPhaseBegan => ("run", "the faults begin".to_owned()),
+        Event::FaultPhaseEnded => ("run", "the faults have ended".to_owned()),
         Event::Status(tenant, status) => ("status", format!("{tenant} {}", of_status(status))),
         Event::Request(request) => ("request", of_request(at, request)),
         Event::Container(process, state) => ("kubelet", format!("{process}: {state:?}")),
@@ -84,6 +84,7 @@ fn of_request(at: Duration, request: &Request) -> String {
         } => {
             format!("version {version} of {owner}, backend of {backend}")
         }
+        Outcome::Unattributed => "200 without its headers".to_owned(),
         Outcome::Refused => "403".to_owned(),
         Outcome::NoRoute => "404".to_owned(),
         Outcome::Failed(reason) => format!("failed: {reason}"),

@@ -98,7 +98,9 @@ impl<'h> Seen<'h> {
                 let is_right = match outcome {
                     Some(Outcome::Served { version, .. }) => *version == newest && !must_refuse,
                     Some(Outcome::Refused) => must_refuse,
-                    Some(Outcome::NoRoute | Outcome::Failed(_)) | None => false,
+                    Some(Outcome::Unattributed | Outcome::NoRoute | Outcome::Failed(_)) | None => {
+                        false
+                    }
                 };
                 if !is_right {
                     return Some(format!(

@@ -39,16 +39,18 @@ pub(super) fn check(history: &History, length: Duration) -> Option<Finding> {
 impl Coverage {
     pub(crate) fn of(history: &History) -> Self {
         let time_of = |event| history.time_of(&event).unwrap_or(history.end());
-        let storm = time_of(Event::Storm)..time_of(Event::Calm);
+        let fault_phase = time_of(Event::FaultPhaseBegan)..time_of(Event::FaultPhaseEnded);
         let is_served = |request: &Request| matches!(request.outcome, Outcome::Served { .. });
         let mut compared = freshness::judged(history);
-        compared.retain(|(at, request, _)| *at >= storm.start && is_served(request));
+        compared.retain(|(at, request, _)| *at >= fault_phase.start && is_served(request));
         let versions = compared
             .iter()
             .map(|(_, request, version)| (request.tenant, request.route, version));
         let refused = restrictions::judged(history)
             .into_iter()
-            .filter(|(at, request)| storm.contains(at) && request.outcome == Outcome::Refused);
+            .filter(|(at, request)| {
+                fault_phase.contains(at) && request.outcome == Outcome::Refused
+            });
         let faults = history
             .events()
             .filter(|(_, event)| matches!(event, Event::FaultBegan(..)));
@@ -56,7 +58,7 @@ impl Coverage {
             faults: faults.count(),
             compared: compared
                 .iter()
-                .filter(|(at, ..)| storm.contains(at))
+                .filter(|(at, ..)| fault_phase.contains(at))
                 .count(),
             refused: refused.count(),
             versions: versions.collect::<BTreeSet<_>>().len(),

@@ -16,7 +16,10 @@ pub(super) fn check(history: &History) -> Option<Finding> {
                     format!("version {version}")
                 }
                 Outcome::NoRoute => "404".to_owned(),
-                Outcome::Served { .. } | Outcome::Refused | Outcome::Failed(_) => return None,
+                Outcome::Served { .. }
+                | Outcome::Unattributed
+                | Outcome::Refused
+                | Outcome::Failed(_) => return None,
             };
             let (tenant, route) = (request.tenant, request.route.name());
             let text =

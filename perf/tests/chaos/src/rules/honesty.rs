@@ -83,7 +83,7 @@ fn has_failed(request: &Request) -> bool {
         Outcome::Failed(_) => true,
         Outcome::Refused => request.route == Route::App,
         // The status of the route answers for a 404.
-        Outcome::Served { .. } | Outcome::NoRoute => false,
+        Outcome::Served { .. } | Outcome::Unattributed | Outcome::NoRoute => false,
     }
 }
 

@@ -13,6 +13,10 @@ pub(super) fn check(history: &History) -> Option<Finding> {
                 );
                 Some((at, Some(tenant), text))
             }
+            Outcome::Unattributed => {
+                let text = format!("a request for {tenant} got 200 from an unknown route or backend");
+                Some((at, Some(tenant), text))
+            }
             Outcome::Served { .. } | Outcome::Refused | Outcome::NoRoute | Outcome::Failed(_) => None,
         }
     })

@@ -10,7 +10,7 @@ use crate::history::{Event, History, Outcome, Request, Status};
 pub(super) fn check(history: &History) -> Option<Finding> {
     let mut judged = judged(history).into_iter();
     let (at, request) = judged.find(|(_, request)| match request.outcome {
-        Outcome::Served { .. } => true,
+        Outcome::Served { .. } | Outcome::Unattributed => true,
         Outcome::Refused | Outcome::NoRoute | Outcome::Failed(_) => false,
     })?;
     let tenant = request.tenant;

@@ -307,10 +307,10 @@ fn a_run_needs_faults_responses_refusals_and_versions() {
             .collect(),
     ];
     let frame = vec![
-        (0, Event::Storm),
+        (0, Event::FaultPhaseBegan),
         restricted(0, true),
         propagated(0, Route::App, Some(1)),
-        (60, Event::Calm),
+        (60, Event::FaultPhaseEnded),
     ];
     assert_eq!(
         violated(Rule::Coverage, &[frame.clone(), parts.concat()].concat()),

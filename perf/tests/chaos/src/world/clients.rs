@@ -145,7 +145,8 @@ fn request(address: SocketAddr, route: Route) -> Outcome {
         })
     };
     match response.split(' ').nth(1) {
-        Some("200") => served().unwrap_or(Outcome::Failed("200 without its headers".to_owned())),
+        Some("200") if response.contains("\r\n\r\n") => served().unwrap_or(Outcome::Unattributed),
+        Some("200") => Outcome::Failed("closed within the head".to_owned()),
         Some("403") => Outcome::Refused,
         Some("404") => Outcome::NoRoute,
         Some(code) => Outcome::Failed(code.to_owned()),
