@@ -315,7 +315,7 @@ spec:
                       `spec.infrastructure` take precedence.
                     type: object
                   loadBalancerClass:
-                    description: "Class of the load balancer; default: that of the cluster. Only with type LoadBalancer."
+                    description: "Class of the load balancer; default: that of the cluster. Only with type LoadBalancer. A change replaces the Service, and so its address."
                     maxLength: 316
                     minLength: 1
                     nullable: true
