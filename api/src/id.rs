@@ -541,7 +541,7 @@ impl fmt::Display for ListenerKey {
     }
 }
 
-/// One proxy of the pool, numbered from 0 as the pods of a StatefulSet are.
+/// One proxy. It has the number of its pod, which also tells [its pool](crate::PoolNumber).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize)]
 #[cbor(transparent)]
 pub struct ShardId(#[n(0)] pub u32);

@@ -24,6 +24,7 @@ pub mod kind;
 pub mod mutation;
 mod name;
 pub mod path;
+mod pool;
 mod problem;
 pub mod rollout;
 pub mod target_port;
@@ -41,6 +42,7 @@ pub use id::{
 };
 pub use kind::Kind;
 pub use name::Name;
+pub use pool::{PoolName, PoolNumber};
 pub use problem::{FieldPath, Problem};
 pub use tenancy::{RoundRobin, TenantDirectory};
 pub use token_bucket::TokenBucket;

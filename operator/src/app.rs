@@ -190,6 +190,8 @@ impl App {
             },
         });
 
+        security.serve_pools(&state, pipeline.overview());
+
         let divergences = Arc::default();
         let (replicas, data) = (Arc::clone(&state.replicas), config.data.clone());
         task::spawn_loop(

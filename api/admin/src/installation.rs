@@ -55,11 +55,14 @@ pub struct Problem {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Placement {
-    /// `None` on a replica that does not lead.
+    /// The size of the main pool; `None` on a replica that does not lead.
     pub pool: Option<PoolSize>,
-    /// Shards that can get Gateways.
+    /// All pools, the main one first. Empty from an older operator.
+    #[serde(default)]
+    pub pools: Vec<PoolPlacement>,
+    /// Shards of all pools that can get Gateways.
     pub usable: Vec<u32>,
-    /// The selected tenants.
+    /// The selected tenants, once for each pool that has their Gateways.
     pub tenants: Vec<TenantPlacement>,
     /// The selected Gateways.
     pub gateways: Vec<GatewayPlacement>,
@@ -67,7 +70,25 @@ pub struct Placement {
     pub gateways_by_shard: Option<Vec<ShardCount>>,
 }
 
-/// The size of the pool.
+/// One pool.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
+pub struct PoolPlacement {
+    /// The name of its ShardPool; `default` for a folder without one.
+    pub name: String,
+    /// The ShardPool, whose `spec.drainedShards` drains a shard.
+    pub object: Option<crate::ObjectRef>,
+    /// The number of its first shard. Its other shards have the next numbers.
+    pub first_shard: u32,
+    /// `None` until the leader has sized the pool.
+    pub size: Option<PoolSize>,
+    /// The number of its Gateways.
+    pub gateways: usize,
+    /// The zones of its usable shards.
+    pub zones: Vec<String>,
+}
+
+/// The size of a pool.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct PoolSize {
@@ -107,6 +128,18 @@ pub struct TenantPlacement {
     pub all_shards: usize,
     /// The other tenants that lose some of their shards then.
     pub some_shards: usize,
+    /// The pool of these shards.
+    #[serde(default)]
+    pub pool: String,
+    /// The zones of these shards.
+    #[serde(default)]
+    pub zones: Vec<String>,
+    /// The resource that it lacks there: `cpu` or `connections`.
+    #[serde(default, rename = "limitedBy")]
+    pub lacking_resource: Option<String>,
+    /// Why it cannot get more shards, and the fix.
+    #[serde(default)]
+    pub shortage: Option<String>,
 }
 
 /// The shards of a Gateway.
@@ -123,6 +156,9 @@ pub struct GatewayPlacement {
     pub joining: Vec<u32>,
     /// Shards that finish its connections.
     pub leaving: Vec<u32>,
+    /// The pool of `shards`.
+    #[serde(default)]
+    pub pool: String,
 }
 
 /// An item of `/api/v1/rebalance`.
@@ -136,6 +172,9 @@ pub struct Move {
     pub from: u32,
     /// The shard that it joins.
     pub to: u32,
+    /// The pool of both shards.
+    #[serde(default)]
+    pub pool: String,
 }
 
 /// `/api/v1/slo`, which is `null` on a replica that does not lead.

@@ -16,7 +16,10 @@ pub struct Pool {
     pub size: Option<PoolSize>,
     /// The newest committed revision.
     pub revision: u64,
-    /// Each shard of the pool.
+    /// All pools, the main one first. `object` and `size` are those of the main one.
+    #[serde(default)]
+    pub pools: Vec<crate::installation::PoolPlacement>,
+    /// Each shard of each pool.
     pub shards: Vec<ShardRow>,
     /// The console adds them, because it asks each one.
     pub replicas: Vec<Replica>,
@@ -28,6 +31,9 @@ pub struct Pool {
 pub struct ShardRow {
     /// Its number.
     pub shard: u32,
+    /// The name of its pool.
+    #[serde(default)]
+    pub pool: String,
     /// Whether it reports.
     pub state: ShardState,
     /// Whether `spec.drainedShards` lists it. The drain is complete when it has no Gateway.

@@ -31,8 +31,8 @@ mod tenant;
 pub mod traffic_policy;
 
 pub use pool::{
-    Autoscaling, ClientLimits, Drain, ExternalAuthHeaders, LOAD_BALANCER_DELAY, SHARDS_MAX,
-    ShardPool, ShardPoolSpec, ShardPoolStatus, shard_name, shards_name,
+    Autoscaling, ClientLimits, DEFAULT_POOL, Drain, ExternalAuthHeaders, LOAD_BALANCER_DELAY,
+    SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus, shard_name, shards_name,
 };
 pub use service::{
     Family, FamilyPolicy, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,

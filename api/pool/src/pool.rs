@@ -12,6 +12,8 @@ use serde_json::Value;
 use crate::schema::{any, any_list, conditions, resources};
 use crate::{ServiceSettings, Telemetry};
 
+/// Name of the main pool without a cluster, and in the chart by default.
+pub const DEFAULT_POOL: &str = "default";
 /// Maximum number of shards in a pool.
 pub const SHARDS_MAX: u32 = 1000;
 
@@ -27,7 +29,7 @@ pub const SHARDS_MAX: u32 = 1000;
     namespaced,
     status = "ShardPoolStatus",
     derive = "PartialEq",
-    doc = "A pool of shards: proxies that all Gateways share.",
+    doc = "A pool of shards: proxies that the Gateways of its GatewayClasses share.",
     scale(
         spec_replicas_path = ".spec.shards",
         status_replicas_path = ".status.replicas",
@@ -48,16 +50,16 @@ pub const SHARDS_MAX: u32 = 1000;
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ShardPoolSpec {
-    /// Number of shards, 1 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. `kubectl scale`, an HPA and KEDA
-    /// change this field; the operator never does.
+    /// Number of shards, 0 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. With 0, the pool has
+    /// `shardsPerGateway` shards, and none while it has no Gateway. `kubectl scale`, an HPA and KEDA change this field; the operator never does.
     #[serde(default = "two")]
-    #[schemars(range(min = 1, max = 1000))]
+    #[schemars(range(min = 0, max = 1000))]
     pub shards: i32,
     /// Number of shards that serve each Gateway, 1 to 1000. If the pool has fewer, all shards serve it.
     #[serde(default = "two")]
     #[schemars(range(min = 1, max = 1000))]
     pub shards_per_gateway: i32,
-    /// Number of shards that a tenant of the tier Shuffle can get while it saturates its shards, 1 to 1000; default: 8.
+    /// Number of shards that a tenant of the tier Shuffle or Dedicated can get while it saturates its shards, 1 to 1000; default: 8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub max_shards_per_gateway: Option<i32>,
@@ -69,12 +71,16 @@ pub struct ShardPoolSpec {
     pub rebalance: Option<i64>,
     /// Numbers of shards whose Gateways move to other shards. Their pods stay. `shardway drain` changes this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 1000), inner(range(min = 0, max = 999)))]
+    #[schemars(length(max = 1000), inner(range(min = 0)))]
     pub drained_shards: Vec<i32>,
     /// Settings of the Service of each Gateway. A Gateway can override them with a ConfigMap in its
     /// `spec.infrastructure.parametersRef`: the key `service` contains these fields as YAML.
     #[serde(default)]
     pub service: ServiceSettings,
+    /// Image of the shards; default: that of the installation. A pool with a newer image is the canary of a release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 1024))]
+    pub image: Option<String>,
     /// Resource requests and limits of each shard, as in a container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "resources")]
@@ -102,15 +108,15 @@ pub struct ShardPoolSpec {
     pub http3: Option<String>,
     /// The headers of an HTTP authorizer that the filter ExternalAuth copies. Listed: only those in `allowedResponseHeaders`, as Gateway API
     /// v1.7.1 requires; it needs format level 5. AllByDefault: all, if a filter has no list. Default: Listed in an installation that began
-    /// with 0.3.0 or later, otherwise AllByDefault.
+    /// with 0.3.0 or later, otherwise AllByDefault. The value of the main pool applies to all pools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_auth_headers: Option<ExternalAuthHeaders>,
     /// The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
-    /// it. Set the level of the older release before a rollback.
+    /// it. Set the level of the older release before a rollback. The value of the main pool applies to all pools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub format_level: Option<i32>,
-    /// Direct: a change goes to all shards of its Gateway at once. Staged: one shard tries it first. Default: Direct.
+    /// Direct: a change goes to all shards of its Gateway at once. Staged: one shard tries it first. Default: that of the main pool, or else Direct.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<crate::rollback::RolloutMode>,
     /// Graceful shutdown of a shard.
@@ -191,7 +197,7 @@ pub struct Autoscaling {
     /// Maximum number of shards, 1 to 1000. If `shards` is larger, `shards` applies.
     #[schemars(range(min = 1, max = 1000))]
     pub max_shards: i32,
-    /// Target for the CPU of a shard, in percent of its limit, 20 to 70; default: 60. The pool grows at a third more.
+    /// Target for the CPU, the connections and the tables of a shard, in percent of their limits, 20 to 70; default: 60. The pool grows at a third more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 20, max = 70))]
     pub target_percent: Option<i32>,

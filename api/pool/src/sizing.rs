@@ -8,8 +8,10 @@ use crate::pool::{SHARDS_MAX, ShardPoolSpec};
 /// The fields of a ShardPool that the planner needs, with defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sizing {
-    /// `shards`.
+    /// `shards`; at least 1.
     pub shards: u32,
+    /// Whether `shards` is 0 in the spec, so that the pool has no shards while it has no Gateway.
+    pub scales_to_zero: bool,
     /// `autoscaling.maxShards`; `None` without autoscaling.
     pub shards_max: Option<u32>,
     /// `autoscaling.targetPercent`.
@@ -22,7 +24,7 @@ pub struct Sizing {
     pub shards_per_gateway_max: u32,
     /// `rollout`.
     pub rollout: crate::rollback::RolloutMode,
-    /// `drainedShards`.
+    /// The positions of the `drainedShards` in the pool.
     pub drained: BTreeSet<u32>,
     /// `rebalance`.
     pub rebalance: Option<i64>,
@@ -38,6 +40,7 @@ impl Sizing {
     pub fn fixed(shards: u32, shards_per_gateway: u32) -> Self {
         Self {
             shards: shards.max(1),
+            scales_to_zero: false,
             shards_max: None,
             target_percent: 60,
             scale_in_after: Duration::from_secs(300),
@@ -52,10 +55,17 @@ impl Sizing {
     /// Reads a spec. Limits the numbers, because an outdated CRD may not do so.
     pub fn of(spec: &ShardPoolSpec) -> Self {
         let limited = |count: i32| u32::try_from(count).unwrap_or(1).clamp(1, SHARDS_MAX);
-        let fixed = Self::fixed(limited(spec.shards), limited(spec.shards_per_gateway));
+        let scales_to_zero = spec.shards == 0;
+        let shards = if scales_to_zero {
+            spec.shards_per_gateway
+        } else {
+            spec.shards
+        };
+        let fixed = Self::fixed(limited(shards), limited(spec.shards_per_gateway));
         let autoscaling = spec.autoscaling.unwrap_or_default();
         let seconds = |seconds: i32| Duration::from_secs(seconds.unsigned_abs().into());
         Self {
+            scales_to_zero,
             shards_max: spec
                 .autoscaling
                 .map(|autoscaling| limited(autoscaling.max_shards)),
@@ -74,7 +84,7 @@ impl Sizing {
             drained: spec
                 .drained_shards
                 .iter()
-                .map(|shard| shard.unsigned_abs())
+                .map(|shard| shard.unsigned_abs() % SHARDS_MAX)
                 .collect(),
             rebalance: spec.rebalance,
             ..fixed

@@ -58,7 +58,7 @@ pub struct TenantSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespaces: Option<NamespaceSelector>,
     /// Shuffle (default): `shardsPerGateway` shards of the pool. Shared: all shards that are not dedicated. Dedicated: `shardsPerGateway`
-    /// shards that serve no other tenant.
+    /// shards that serve no other tenant. With Shuffle and Dedicated, a busy tenant gets more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tier: Option<TierSpec>,
     /// Direct: a change goes to all shards of its Gateway at once. Staged: one shard tries it first. Default: as the ShardPool.
@@ -68,6 +68,11 @@ pub struct TenantSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 10000))]
     pub weight: Option<i32>,
+    /// The GatewayClasses that its Gateways can use, and so its pools; default: all. A Gateway that is served stays where it is when
+    /// its class is removed from the list. Needs format level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(length(min = 1, max = 253)))]
+    pub gateway_classes: Option<Vec<String>>,
     /// What Gateways can set on their Services; default: everything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<AllowedService>,

@@ -111,6 +111,7 @@ impl Backup {
                     | FactKey::Fallback(_)
                     | FactKey::Tenant(_)
                     | FactKey::Pool
+                    | FactKey::AdditionalPool(_)
                     | FactKey::Usage(..)
                     | FactKey::ReservedName(_)
                     | FactKey::FirstLevel

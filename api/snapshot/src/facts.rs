@@ -14,7 +14,7 @@ use crate::metering::UsagePeriod;
 use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
 use crate::slo::RequestHistory;
 use crate::stage::Stage;
-use crate::tenancy::{GuestFact, PoolFact, Reservation, TenantFact};
+use crate::tenancy::{AdditionalPool, GuestFact, PoolFact, Reservation, TenantFact};
 
 /// Names one fact.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode, Serialize)]
@@ -41,7 +41,7 @@ pub enum FactKey {
     /// Shards and limits of a tenant.
     #[n(6)]
     Tenant(#[n(0)] TenantId),
-    /// The state of the pool.
+    /// The state of the main pool.
     #[n(7)]
     Pool,
     /// The requests of a Gateway, for its error budget.
@@ -80,6 +80,9 @@ pub enum FactKey {
     /// The format level at which the installation began.
     #[n(19)]
     FirstLevel,
+    /// The number and the state of a pool other than the main one.
+    #[n(20)]
+    AdditionalPool(#[n(0)] api::Name),
 }
 
 /// One fact.
@@ -147,6 +150,9 @@ pub enum Fact {
     /// See [`RoutingSnapshot::first_level`](crate::RoutingSnapshot::first_level).
     #[n(19)]
     FirstLevel(#[n(0)] crate::Level),
+    /// See [`AdditionalPool`].
+    #[n(20)]
+    AdditionalPool(#[n(0)] AdditionalPool),
 }
 
 fn without_live_spec<S: serde::Serializer>(

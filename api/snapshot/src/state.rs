@@ -181,12 +181,39 @@ impl RoutingSnapshot {
         Applied::Invalid { reason }
     }
 
+    /// Returns the pools other than the main one, also those that are gone. Cost: O(facts).
+    pub fn additional_pools(&self) -> Vec<(api::Name, crate::tenancy::AdditionalPool)> {
+        let pools = self.facts.iter().filter_map(|(key, _)| {
+            let Ok(FactKey::AdditionalPool(name)) = crate::decode("fact key", key) else {
+                return None;
+            };
+            let pool = self.additional_pool(&name)?;
+            Some((name, pool))
+        });
+        pools.collect()
+    }
+
+    /// Returns a pool other than the main one.
+    pub fn additional_pool(&self, name: &str) -> Option<crate::tenancy::AdditionalPool> {
+        let key = crate::encode(&FactKey::AdditionalPool(name.into()));
+        match crate::decode("fact", self.facts.value(&key)?) {
+            Ok(Fact::AdditionalPool(pool)) => Some(pool),
+            _ => None,
+        }
+    }
+
     fn set_level(&mut self, level: Level) -> Applied {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);
         // An older release can run from now on, and objects can then rely on its defaults.
         if self.level < Level::FIRST_LEVEL_FACT {
             self.facts.apply(&Op::remove(&FactKey::FirstLevel));
+        }
+        if self.level < Level::POOLS {
+            for (name, _) in self.additional_pools() {
+                self.facts
+                    .apply(&Op::remove(&FactKey::AdditionalPool(name)));
+            }
         }
         if self.level < Level::HISTORY {
             self.history = SpecHistory::default();

@@ -1,6 +1,6 @@
 //! Facts about tenants and the pool.
 
-use api::{GatewayKey, ShardId, TenantId};
+use api::{GatewayKey, PoolNumber, ShardId, TenantId};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
@@ -19,10 +19,10 @@ pub struct TenantFact {
     /// Each shard that serves the tenant, with its share of the budget in thousandths.
     #[n(2)]
     pub shares: Vec<(ShardId, u16)>,
-    /// The tier in effect.
+    /// The tier in effect; with several pools, in the one with the lowest number.
     #[n(3)]
     pub tier: Tier,
-    /// The shards of its Gateways with an address of their own, after all moves.
+    /// The shards of its Gateways with an address of their own, after all moves, in all pools.
     #[n(4)]
     pub shards: Vec<ShardId>,
     /// `objectives.latencyMilliseconds`
@@ -157,4 +157,19 @@ pub struct PoolFact {
     /// `spec.shardsPerGateway` that took effect.
     #[n(3)]
     pub shards_per_gateway: u32,
+}
+
+/// A pool other than the main one. The fact outlives its ShardPool: the certificates of its shards
+/// can still be valid, so no other pool may get its number. It needs level 5.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub struct AdditionalPool {
+    /// Its number.
+    #[n(0)]
+    pub number: PoolNumber,
+    /// Its state; without a usable shard if the pool is gone.
+    #[n(1)]
+    pub state: PoolFact,
+    /// Its dedicated shards. A [`TenantFact`] has only one tier, which can be that of another pool.
+    #[n(2)]
+    pub dedicated: Vec<ShardId>,
 }

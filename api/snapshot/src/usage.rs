@@ -90,6 +90,14 @@ pub struct ShardUsage {
     #[cbor(n(18), default, skip_if = "Vec::is_empty")]
     #[serde(skip)]
     pub draining_quic: Vec<GatewayKey>,
+    /// Its limit of memory, if it has one.
+    #[n(19)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_bytes_max: Option<u64>,
+    /// Its node.
+    #[n(20)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// Time for which a shard reports an [`IssuerFailure`].

@@ -48,6 +48,16 @@ impl Pipeline {
                 .unread
                 .contains(&Kind::Gateway.object(&of.gateway.namespace, &of.gateway.name))
         });
+        let pools = services.additional_pools_with_pods();
+        if !pools.is_empty() {
+            let plan = self
+                .planner
+                .adopt_pool_numbers(&self.state.snapshot_copy(), pools);
+            if !plan.delta.is_empty() {
+                let cause = Cause::internal("numbers of pools adopted");
+                self.proposer.commit(plan.delta, cause, |_| {}).await;
+            }
+        }
         let served = gateways.into_iter().zip(served);
         let served = served.filter_map(|((gateway, _), served)| Some((gateway, location(served?))));
         self.adopt(served.filter(|(_, of)| !of.shards.is_empty()).collect())
@@ -82,11 +92,7 @@ impl Pipeline {
             .into_iter()
             .filter(|view| view.connected)
             .count();
-        let are_all_here = connected + lost.len()
-            >= self
-                .planner
-                .pool_size()
-                .map_or(0, |pool| pool.shards as usize);
+        let are_all_here = connected + lost.len() >= self.planner.expected_shards().count();
         let since = *self.admission.since.get_or_insert(now);
         let is_gathering = !locations.is_empty() && !are_all_here && now < since + GATHER_TIMEOUT;
         let is_incomplete = !self.unread.is_empty() && now < since + UNREAD_TIMEOUT;

@@ -70,6 +70,9 @@ impl Pipeline {
     }
 
     pub(crate) fn publish_services(&mut self) {
+        if self.planner.take_pools_changed() {
+            self.mark_all_services_stale();
+        }
         // After a failed commit, the planner has ports that another leader may assign differently.
         if let Some(services) = &mut self.services
             && !self.proposer.needs_resync()

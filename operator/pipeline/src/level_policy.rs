@@ -84,6 +84,7 @@ impl LevelPolicy {
         let harm = object.map(|object| match api::Kind::of(object) {
             _ if is_for_authorizer => format!("{object} needs a higher level for externalAuthHeaders: Listed: an ExternalAuth filter without allowedResponseHeaders answers 500, and one with a list keeps the old rule"),
             Some(api::Kind::Gateway) => format!("{object} needs a higher level: the wildcards of one tenant on it get the requests for the hostnames of others"),
+            Some(api::Kind::ShardPool) => format!("{object} needs a higher level: its new Gateways are not served"),
             Some(api::Kind::Tenant) => format!("{object} needs a higher level: its newer fields are not applied, or its budget and weight do not apply on the Gateways of other tenants"),
             _ => format!("{object} needs a higher level: its newer fields are not applied, or a restart drops its last valid version"),
         });

@@ -1,5 +1,7 @@
 //! Raises and lowers the format level, and reports the default that depends on the first one.
 
+use std::collections::BTreeSet;
+
 use api::ShardId;
 use api_pool::ExternalAuthHeaders;
 use api_snapshot::{Command, Level};
@@ -113,13 +115,23 @@ impl Pipeline {
             });
         }
         let views = self.distributor.shards();
-        let size = self.planner.pool_size().map_or(0, |pool| pool.shards);
         let connected = views.iter().filter(|view| view.connected);
-        let beyond = connected
-            .clone()
-            .map(|view| view.shard)
-            .filter(|shard| shard.0 >= size);
-        programs.extend((0..size).map(ShardId).chain(beyond).map(|shard| {
+        let running = connected.clone().map(|view| view.shard);
+        let shards: BTreeSet<ShardId> = self.planner.expected_shards().chain(running).collect();
+        // The level that the image of a pool without shards reads is unknown.
+        let unknown = self.planner.pools().filter(|(_, pool)| {
+            pool.size().is_some_and(|size| size.shards == 0)
+                && pool.spec().is_some_and(|spec| spec.image.is_some())
+        });
+        programs.extend(unknown.map(|(number, _)| Program {
+            name: format!(
+                "pool {}, which has its own image and no shards,",
+                self.planner.pool_name(number)
+            ),
+            is_shard: true,
+            level_max: None,
+        }));
+        programs.extend(shards.into_iter().map(|shard| {
             let view = connected
                 .clone()
                 .find(|view| view.shard == shard && view.reported_at.is_some());

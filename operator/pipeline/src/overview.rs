@@ -12,6 +12,7 @@ use operator_objects::Problem;
 use parking_lot::RwLock;
 
 use crate::health::Health;
+use crate::pool_overview::PoolOverview;
 use crate::stuck::{STUCK_AFTER, Stuck};
 
 /// Problems and counts. The pipeline writes them.
@@ -67,16 +68,10 @@ pub struct Overview {
     pub outdated_statuses: usize,
     /// Set on the leader.
     pub health: Option<Health>,
-    /// The size of the pool, on the leader.
-    pub pool: Option<api_pool::PoolSize>,
-    /// The ShardPool, on the leader.
-    pub pool_key: Option<api::PoolKey>,
+    /// All pools, the main one first. Empty on a follower.
+    pub pools: Arc<Vec<PoolOverview>>,
     /// Counts of routes that the leader has dropped, because too many routes have rates.
     pub omitted_rates: u64,
-    /// The `drainedShards` of the ShardPool.
-    pub drained: std::collections::BTreeSet<u32>,
-    /// The shards of all tenants, at most a second old on the leader.
-    pub assignments: Arc<operator_placement::Assignments>,
 }
 
 impl Overview {
@@ -107,7 +102,7 @@ impl Overview {
 
     /// Forgets what only a leader knows.
     pub(crate) fn stop_leading(&mut self) {
-        (self.pool, self.health, self.levels, self.faulty_plan) = (None, None, None, None);
+        (self.pools, self.health, self.levels, self.faulty_plan) = Default::default();
         (self.stuck, self.lost_shards, self.external_auth) = Default::default();
         self.failing_writes.clear();
     }
@@ -183,14 +178,20 @@ impl Source for Metrics {
         if let Some(health) = &overview.health {
             health.collect(sink);
         }
-        if let Some(pool) = &overview.pool {
-            sink.gauge(names::POOL_TARGET, &[], pool.shards.into());
-            let shards = overview.assignments.common().count() as f64;
+        if let Some(main) = overview.pools.first()
+            && let Some(size) = &main.size
+        {
+            let target = overview.pools.iter().flat_map(PoolOverview::shards).count();
+            sink.gauge(names::POOL_TARGET, &[], target as f64);
+            let shards = main.assignments.common().count() as f64;
             sink.gauge(
                 names::POOL_LOAD,
                 &[],
-                f64::from(pool.load_percent) / 100.0 * shards,
+                f64::from(size.load_percent) / 100.0 * shards,
             );
+        }
+        for pool in overview.pools.iter() {
+            pool.collect(sink);
         }
         let at_limit = overview.gateways_at_secrets_limit as f64;
         sink.gauge(names::GATEWAYS_AT_LIMIT, &[("limit", "secrets")], at_limit);

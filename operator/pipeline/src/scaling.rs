@@ -1,4 +1,4 @@
-//! What the leader does with the reports of shards: it scales the pool and workloads, and divides budgets.
+//! What the leader does with the reports of shards: it scales the pools and workloads, and divides budgets.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,6 +7,7 @@ use api_pool::{ShardPoolSpec, Sizing};
 use operator_scaling::ShardReports;
 
 use crate::pipeline::{Pipeline, unix_time};
+use crate::pool_overview::PoolOverview;
 use crate::proposer::Cause;
 use crate::services::GatewayServices;
 
@@ -42,30 +43,15 @@ impl Pipeline {
         if self.proposer.needs_resync() {
             return;
         }
-        let size = self.planner.pool_size().cloned();
-        if let Some(services) = &self.services {
-            services.set_pool_size(size.clone());
+        if let Some(services) = &mut self.services {
+            services.publish_pools(&self.planner);
             services.publish_backend_services(&self.planner);
             services.publish_failures();
             services.scale_workloads(self.planner.check_workloads(now, &reports));
         }
-        let assignments = Arc::new(self.planner.allocator().assignments().clone());
+        let pools = PoolOverview::all(&self.planner, &reports);
         let mut overview = self.metrics.overview.write();
-        (overview.pool, overview.assignments) = (size, assignments);
-        let of_folder = self.planner.index().pools().next();
-        let of_folder = of_folder.map(|of| api::PoolKey::new(&of.meta.namespace, &of.meta.name));
-        overview.pool_key = self
-            .planner
-            .translation()
-            .settings()
-            .pool
-            .clone()
-            .or(of_folder);
-        overview.drained = self
-            .planner
-            .sizing()
-            .map(|of| of.drained.clone())
-            .unwrap_or_default();
+        overview.pools = Arc::new(pools);
         overview.omitted_rates =
             self.planner.recent_requests().omitted() + self.planner.recent_responses().omitted();
         overview.moving = self.planner.moving();
@@ -108,7 +94,7 @@ impl Pipeline {
         let Some(flags) = &self.sizing_of_flags else {
             return;
         };
-        let pool = self.planner.index().pools().next();
+        let pool = self.planner.main_pool_of_folder();
         let spec =
             pool.and_then(|pool| serde_json::from_value::<ShardPoolSpec>(pool.spec.clone()).ok());
         self.wanted_level = spec

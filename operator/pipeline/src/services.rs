@@ -1,4 +1,4 @@
-//! In a cluster: publishes the desired Service of each Gateway, and follows the ShardPool.
+//! In a cluster: publishes the desired Service of each Gateway, and runs the pools.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,30 +6,33 @@ use std::time::Duration;
 
 use api::condition::Reason;
 use api::wake::{WakeAction, Workload};
-use api::{GatewayKey, PortKey, Revision, ShardId, TenantDirectory};
-use api_pool::PoolSize;
+use api::{GatewayKey, Name, PoolNumber, PortKey, Revision, ShardId, TenantDirectory};
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::Chain;
 use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
     BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService, OwnWrites,
-    PoolController, PoolPods, PoolSpec, PortList, RequestedAddress, ServiceController,
-    ServiceSettings, WorkloadScaler, service_type,
+    PoolController, PoolSpec, PortList, RequestedAddress, ServiceController, ServiceSettings,
+    ShardPods, WorkloadScaler, service_type,
 };
 use operator_kubernetes::Client;
 use operator_objects::spec::XBackend;
-use operator_planner::Planner;
+use operator_planner::{Planner, Pool};
 use operator_status::{GatewayFacts, StatusAddress};
 use tokio::sync::{mpsc, watch};
 
-/// The Services of all Gateways, and the pool that serves them.
+/// The Services of all Gateways, and the pools that serve them.
 pub struct GatewayServices {
     pub(crate) service_controller: ServiceController,
     /// The last reports of the rollout, for Gateways with a confirmed shard.
     pub(crate) confirmations: BTreeMap<GatewayKey, Confirmations>,
     observed_services: mpsc::Receiver<ObservedService>,
     pool_controller: PoolController,
+    /// They run only while this replica leads.
+    additional_pools: BTreeMap<PoolNumber, PoolController>,
+    /// Set while this replica leads.
+    client: Option<Client>,
     workloads: WorkloadScaler,
     backend_services: BackendServices,
     class_finalizers: Option<ClassFinalizers>,
@@ -38,7 +41,7 @@ pub struct GatewayServices {
     /// Whether this leader has published every Gateway.
     is_complete: bool,
     pool: watch::Receiver<Option<PoolSpec>>,
-    /// Settings of Services, which a Gateway can override.
+    /// Settings of the Services in the main pool, which a Gateway can override.
     settings: ServiceSettings,
     /// `staleEndpointsWaitSeconds` of the pool.
     stale_wait: Option<Duration>,
@@ -77,6 +80,8 @@ impl GatewayServices {
             observed_services,
             pool: pool_controller.specs(),
             pool_controller,
+            additional_pools: BTreeMap::new(),
+            client: None,
             workloads,
             class_finalizers,
             port_list: None,
@@ -115,8 +120,46 @@ impl GatewayServices {
         self.service_controller.tenants()
     }
 
-    pub(crate) fn set_pool_size(&self, size: Option<PoolSize>) {
-        self.pool_controller.set_size(size);
+    /// Runs a controller for each pool, and gives it the committed size.
+    pub(crate) fn publish_pools(&mut self, planner: &Planner) {
+        self.additional_pools
+            .retain(|number, _| planner.pool(*number).is_some());
+        let mut has_new_pool = false;
+        for (number, pool) in planner.pools() {
+            if let Some(name) = pool.name() {
+                self.additional_pools.entry(number).or_insert_with(|| {
+                    has_new_pool = true;
+                    let controller = self.pool_controller.start_additional(name, number);
+                    controller.lead(self.client.clone());
+                    controller
+                });
+            }
+        }
+        for (number, controller) in self.pool_controllers() {
+            controller.set_size(planner.pool(number).and_then(Pool::size).cloned());
+        }
+        if has_new_pool {
+            self.publish_usage(planner);
+        }
+    }
+
+    fn pool_controllers(&self) -> impl Iterator<Item = (PoolNumber, &PoolController)> {
+        let additional = self
+            .additional_pools
+            .iter()
+            .map(|(number, controller)| (*number, controller));
+        [(PoolNumber::MAIN, &self.pool_controller)]
+            .into_iter()
+            .chain(additional)
+    }
+
+    /// The highest shard of each additional pool that has pods.
+    pub(crate) fn additional_pools_with_pods(&self) -> BTreeMap<Name, ShardId> {
+        let pods = self.service_controller.pods();
+        pods.borrow()
+            .as_ref()
+            .map(ShardPods::additional_pools)
+            .unwrap_or_default()
     }
 
     pub(crate) fn scale_workloads(&self, actions: Vec<(Workload, WakeAction)>) {
@@ -161,7 +204,10 @@ impl GatewayServices {
 
     /// The failed writes that no Gateway reports.
     pub(crate) fn failing_writes(&self) -> Vec<String> {
-        self.pool_controller.failing_writes()
+        let controllers = self.pool_controllers();
+        controllers
+            .flat_map(|(_, controller)| controller.failing_writes())
+            .collect()
     }
 
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
@@ -233,6 +279,8 @@ impl GatewayServices {
         while self.observed_services.try_recv().is_ok() {}
         self.service_controller.lead(client.clone());
         self.pool_controller.lead(client.clone());
+        self.additional_pools.clear();
+        self.client.clone_from(&client);
         self.backend_services.lead(client.clone());
         if let Some(finalizers) = &self.class_finalizers {
             finalizers.lead(client.clone());
@@ -293,7 +341,8 @@ impl GatewayServices {
             // its address is kept.
             let settings = self.desired_settings(planner, &gateway);
             let parameters = planner.translation().config_map(&gateway);
-            let is_unread = parameters.is_some_and(|key| planner.index().is_unread(key));
+            let is_unread = parameters.is_some_and(|key| planner.index().is_unread(key))
+                || self.pool_settings(planner, &gateway).is_none();
             if is_unread && published.is_none() {
                 self.unread.insert(gateway);
                 continue;
@@ -304,7 +353,9 @@ impl GatewayServices {
             };
             let desired = with_endpoints(
                 DesiredService {
-                    stale_wait: self.stale_wait,
+                    stale_wait: self
+                        .pool_settings(planner, &gateway)
+                        .and_then(|(_, wait)| wait),
                     ..settings
                 },
                 planner,
@@ -330,11 +381,17 @@ impl GatewayServices {
 
     /// Reports the shards that are in use, which the pool must keep. Cost: O(Gateways).
     pub(crate) fn publish_usage(&self, planner: &Planner) {
-        let highest = planner.allocator().highest_shard();
-        self.pool_controller.set_highest_in_use(highest);
-        let gateways = planner.translation().gateways().count();
-        self.pool_controller
-            .set_gateways(u32::try_from(gateways).unwrap_or(u32::MAX));
+        let highest = planner.allocator().highest_shards();
+        let count_in = |number| {
+            planner
+                .allocator()
+                .pool(number)
+                .map_or(0, |pool| pool.gateways())
+        };
+        for (number, controller) in self.pool_controllers() {
+            controller.set_highest_in_use(highest.get(&number).copied());
+            controller.set_gateways(u32::try_from(count_in(number)).unwrap_or(u32::MAX));
+        }
     }
 
     /// Reports the target ports of all Gateways. Cost: O(Gateways).
@@ -374,7 +431,7 @@ impl GatewayServices {
         let pods = self.service_controller.pods();
         pods.borrow()
             .as_ref()
-            .map(PoolPods::zones)
+            .map(ShardPods::zones)
             .unwrap_or_default()
     }
 
@@ -419,12 +476,28 @@ impl GatewayServices {
         }
     }
 
+    /// The settings of Services in the pool of a Gateway, and its wait for stale slices. `None` while
+    /// the ShardPool is unknown: those of another pool could publish an internal Gateway.
+    fn pool_settings<'a>(
+        &'a self,
+        planner: &'a Planner,
+        gateway: &GatewayKey,
+    ) -> Option<(&'a ServiceSettings, Option<Duration>)> {
+        let number = planner.allocator().pool_of(gateway).unwrap_or_default();
+        if number == PoolNumber::MAIN {
+            return Some((&self.settings, self.stale_wait));
+        }
+        let spec = planner.pool(number)?.spec()?;
+        Some((&spec.service, spec.stale_endpoints_wait()))
+    }
+
     /// The settings of a Gateway's Service. `None` when they are invalid.
     fn desired_settings(&self, planner: &Planner, gateway: &GatewayKey) -> Option<DesiredService> {
         let infrastructure = planner.translation().infrastructure(gateway)?;
+        let (of_pool, _) = self.pool_settings(planner, gateway)?;
         let mut settings = match &infrastructure.parameters {
-            None => self.settings.clone(),
-            Some(parameters) => match self.settings.overridden(parameters) {
+            None => of_pool.clone(),
+            Some(parameters) => match of_pool.overridden(parameters) {
                 Ok(settings) => settings,
                 Err(error) => {
                     // Translate checks them too, and the Gateway's status contains the error.

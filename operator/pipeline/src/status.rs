@@ -170,7 +170,7 @@ impl StatusProjector {
     /// Also removes the statuses of objects that have none any more.
     fn render_all(&mut self, view: View<'_>, objects: impl IntoIterator<Item = ObjectKey>) {
         let now = format!("{:.0}", jiff::Timestamp::now());
-        let radii = LazyCell::new(|| view.planner.allocator().assignments().blast_radii());
+        let radii = LazyCell::new(|| view.planner.allocator().blast_radii());
         for object in objects {
             let status = match Kind::of(&object) {
                 Some(Kind::Tenant) => {
@@ -204,7 +204,7 @@ impl StatusProjector {
 
     /// The Tenants whose status differs from the last rendered one. Cost: O(Tenants).
     pub(crate) fn changed_tenants(&self, planner: &Planner) -> BTreeSet<ObjectKey> {
-        let radii = planner.allocator().assignments().blast_radii();
+        let radii = planner.allocator().blast_radii();
         let names = planner.index().tenants().map(|tenant| &*tenant.meta.name);
         let changed = names
             .filter(|name| planner.tenant_status(name, &radii).as_ref() != self.tenants.get(*name));

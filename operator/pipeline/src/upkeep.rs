@@ -93,6 +93,7 @@ impl Pipeline {
 
     /// Retries excluded ports, checks certificates for expiry, and updates counts.
     pub(crate) async fn tick(&mut self) {
+        self.planner.measure_tables();
         if let Some(services) = &self.services {
             services.publish_usage(&self.planner);
             services.publish_classes(&self.planner);

@@ -1,25 +1,24 @@
 //! The shards of tenants and Gateways, for `shardway placement`, `drain` and `rebalance`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use api::{GatewayKey, ShardId, TenantId};
+use api::{GatewayKey, Kind, ShardId, TenantId};
 use api_admin::installation::{
-    self, GatewayPlacement, Move, PoolSize, ShardCount, TenantPlacement,
+    self, GatewayPlacement, Move, PoolPlacement, PoolSize, ShardCount, TenantPlacement,
 };
 use api_snapshot::facts::Placement;
 use api_snapshot::{Fact, FactKey};
+use operator_pipeline::PoolOverview;
 use operator_planner::{committed_fact, committed_gateway};
 
 use super::AdminApi;
 use super::parameters::Rows;
 
 impl AdminApi {
-    /// The pool, and the requested tenants and Gateways. Cost: O(Gateways).
+    /// The pools, and the requested tenants and Gateways. Cost: O(Gateways).
     pub(super) fn placement(&self, rows: &Rows) -> installation::Placement {
-        let (pool, assignments) = {
-            let overview = self.overview.read();
-            (overview.pool.clone(), overview.assignments.clone())
-        };
+        let pools = self.pools();
         let mut gateways = self.placed_gateways();
         let counts = count_by_shard(&gateways).into_iter();
         let counts = Vec::from_iter(counts.map(|(shard, gateways)| ShardCount {
@@ -35,28 +34,33 @@ impl AdminApi {
             shards: numbers(&placement.shards),
             joining: numbers(&placement.joining),
             leaving: numbers(&placement.leaving),
+            pool: placement
+                .shards
+                .first()
+                .map(|shard| pool_name(&pools, *shard))
+                .unwrap_or_default(),
         });
-        let radii = assignments.blast_radii();
-        let tenants = assignments.tenants().iter();
-        let tenants = tenants.filter(|(tenant, _)| !rows.is_limited() || owners.contains(tenant));
-        let tenants = tenants.map(|(tenant, assignment)| {
-            let radius = radii.get(tenant).copied().unwrap_or_default();
-            TenantPlacement {
-                id: tenant.to_string(),
-                tier: format!("{:?}", assignment.tier),
-                gateways: assignment.gateways as usize,
-                shards: numbers(&assignments.serving(assignment)),
-                all_shards: radius.all_shards,
-                some_shards: radius.some_shards,
-            }
-        });
+        let is_selected = |tenant: &TenantId| !rows.is_limited() || owners.contains(tenant);
+        let tenants = pools.iter().flat_map(|pool| tenant_rows(pool, is_selected));
+        let running = pools
+            .iter()
+            .filter(|pool| pool.size.as_ref().is_none_or(|size| size.shards > 0));
         installation::Placement {
-            pool: pool.map(pool_size),
-            usable: numbers(assignments.usable()),
+            pool: pools
+                .first()
+                .and_then(|main| main.size.clone())
+                .map(pool_size),
+            pools: pools.iter().map(pool_row).collect(),
+            usable: numbers(running.flat_map(|pool| pool.assignments.usable())),
             tenants: tenants.collect(),
             gateways: gateways.collect(),
             gateways_by_shard: Some(counts),
         }
+    }
+
+    /// All pools, the main one first; none on a follower.
+    pub(super) fn pools(&self) -> Arc<Vec<PoolOverview>> {
+        Arc::clone(&self.overview.read().pools)
     }
 
     /// Includes the Gateways that join or leave a shard. Cost: O(Gateways).
@@ -80,21 +84,81 @@ impl AdminApi {
 
     /// The moves that a rebalance would cause now. Changes nothing.
     pub(super) fn rebalance(&self) -> Vec<Move> {
-        let mut assignments = (*self.overview.read().assignments).clone();
-        let moves = assignments.rebalance().into_iter().map(|step| {
-            let assignment = assignments.tenants().get(&step.tenant);
-            Move {
-                tenant: step.tenant.to_string(),
-                gateways: assignment.map(|of| (of.gateways - of.sharing_gateways) as usize),
-                from: step.from.0,
-                to: step.to.0,
+        let mut moves = Vec::new();
+        for pool in self.pools().iter() {
+            let mut assignments = pool.assignments.clone();
+            for step in assignments.rebalance() {
+                let assignment = assignments.tenants().get(&step.tenant);
+                moves.push(Move {
+                    tenant: step.tenant.to_string(),
+                    gateways: assignment.map(|assignment| {
+                        (assignment.gateways - assignment.sharing_gateways) as usize
+                    }),
+                    from: step.from.0,
+                    to: step.to.0,
+                    pool: pool.name.clone(),
+                });
             }
-        });
-        moves.collect()
+        }
+        moves
     }
 }
 
-pub(super) fn pool_size(size: api_pool::PoolSize) -> PoolSize {
+/// The name of a shard's pool; empty if it is not known.
+pub(super) fn pool_name(pools: &[PoolOverview], shard: ShardId) -> String {
+    let pool = pools.iter().find(|pool| pool.number == shard.pool());
+    pool.map(|pool| pool.name.clone()).unwrap_or_default()
+}
+
+pub(super) fn pool_row(pool: &PoolOverview) -> PoolPlacement {
+    let zones = pool.assignments.zones_of(pool.assignments.usable());
+    let key = pool.key.as_ref();
+    PoolPlacement {
+        name: pool.name.clone(),
+        object: key.map(|key| (&Kind::ShardPool.object(&key.namespace, &key.name)).into()),
+        first_shard: pool.number.shard(0).0,
+        size: pool.size.clone().map(pool_size),
+        gateways: pool.assignments.gateways(),
+        zones: zones.into_iter().map(str::to_owned).collect(),
+    }
+}
+
+fn tenant_rows(
+    pool: &PoolOverview,
+    is_selected: impl Fn(&TenantId) -> bool,
+) -> Vec<TenantPlacement> {
+    let assignments = &pool.assignments;
+    let radii = assignments.blast_radii();
+    let selected = assignments
+        .tenants()
+        .iter()
+        .filter(|(tenant, _)| is_selected(tenant));
+    let rows = selected.map(|(tenant, assignment)| {
+        let radius = radii.get(tenant).copied().unwrap_or_default();
+        let shards = assignments.serving(assignment);
+        TenantPlacement {
+            id: tenant.to_string(),
+            tier: format!("{:?}", assignment.tier),
+            gateways: assignment.gateways as usize,
+            shards: numbers(&shards),
+            all_shards: radius.all_shards,
+            some_shards: radius.some_shards,
+            pool: pool.name.clone(),
+            zones: assignments
+                .zones_of(&shards)
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
+            lacking_resource: assignment
+                .shortage
+                .map(|shortage| shortage.resource.as_str().to_owned()),
+            shortage: assignment.shortage.map(|shortage| shortage.to_string()),
+        }
+    });
+    rows.collect()
+}
+
+fn pool_size(size: api_pool::PoolSize) -> PoolSize {
     PoolSize {
         shards: size.shards,
         load_percent: size.load_percent,

@@ -1,13 +1,14 @@
 //! The shards with their load, for the console. It needs no inspection, so it also works while the pipeline waits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api::Kind;
+use api::ShardId;
 use api_admin::{Pool, ShardRow, ShardState};
 use operator_distribute::ShardView;
+use operator_pipeline::PoolOverview;
 
 use super::AdminApi;
-use super::placement::pool_size;
+use super::placement::{pool_name, pool_row};
 use super::probes::is_silent;
 
 impl AdminApi {
@@ -22,24 +23,28 @@ impl AdminApi {
             self.gateways_by_shard(),
             self.state.snapshot.read().revision().0,
         );
-        let overview = self.overview.read();
-        // Shards above the size are being removed.
-        let size = overview.pool.as_ref().map_or(0, |pool| pool.shards);
-        let leaving = views.range(size..).filter(|(_, view)| view.connected);
-        let shards = (0..size)
-            .chain(leaving.map(|(shard, _)| *shard))
-            .map(|shard| ShardRow {
-                drained: overview.drained.contains(&shard),
-                gateways: counts
-                    .get(&api::ShardId(shard))
-                    .copied()
-                    .unwrap_or_default(),
-                ..row(shard, views.get(&shard))
-            });
-        let key = overview.pool_key.as_ref();
+        let pools = self.pools();
+        // Shards above the size of their pool are being removed.
+        let connected = views
+            .values()
+            .filter(|view| view.connected)
+            .map(|view| view.shard);
+        let shards: BTreeSet<ShardId> = pools
+            .iter()
+            .flat_map(PoolOverview::shards)
+            .chain(connected)
+            .collect();
+        let shards = shards.into_iter().map(|shard| ShardRow {
+            pool: pool_name(&pools, shard),
+            drained: pools.iter().any(|pool| pool.drained.contains(&shard)),
+            gateways: counts.get(&shard).copied().unwrap_or_default(),
+            ..row(shard.0, views.get(&shard.0))
+        });
+        let rows: Vec<_> = pools.iter().map(pool_row).collect();
         Pool {
-            object: key.map(|key| (&Kind::ShardPool.object(&key.namespace, &key.name)).into()),
-            size: overview.pool.clone().map(pool_size),
+            object: rows.first().and_then(|main| main.object.clone()),
+            size: rows.first().and_then(|main| main.size.clone()),
+            pools: rows,
             revision,
             shards: shards.collect(),
             replicas: Vec::new(),
@@ -52,6 +57,7 @@ fn row(shard: u32, view: Option<&ShardView>) -> ShardRow {
     let usage = &load.usage;
     ShardRow {
         shard,
+        pool: String::new(),
         state: match view.filter(|view| view.connected) {
             Some(view) if is_silent(view) => ShardState::Silent,
             Some(_) => ShardState::Connected,

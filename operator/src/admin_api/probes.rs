@@ -1,12 +1,13 @@
 //! Liveness and readiness of this replica, and the state of the shards.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use api::ShardId;
 use api_telemetry::admin::Reply;
 use api_wire::STALE_AFTER;
 use http::StatusCode;
-use operator_pipeline::handover;
+use operator_pipeline::{PoolOverview, handover};
 use serde_json::{Value, json};
 
 use super::AdminApi;
@@ -78,9 +79,12 @@ impl AdminApi {
         }
     }
 
-    /// A line for each shard of the pool that does not report. Only the leader knows them.
+    /// A line for each shard of a pool that does not report. Only the leader knows them.
     pub(super) fn shard_problems(&self) -> Vec<String> {
-        let shards = self.shards().into_iter().take(self.pool_size() as usize);
+        let shards = self
+            .shards()
+            .into_iter()
+            .filter(|shard| shard["expected"] == true);
         let missing = shards.filter(|shard| shard["connected"] == false || shard["silent"] == true);
         missing
             .map(|shard| {
@@ -93,23 +97,23 @@ impl AdminApi {
             .collect()
     }
 
-    fn pool_size(&self) -> u32 {
-        self.overview
-            .read()
-            .pool
-            .as_ref()
-            .map_or(0, |pool| pool.shards)
-    }
-
     /// The shards that have connected and, on the leader, those that should have.
     pub(super) fn shards(&self) -> Vec<Value> {
-        let mut shards: BTreeMap<u32, Value> = (0..self.pool_size())
-            .map(|shard| (shard, json!({"shard": shard, "connected": false})))
-            .collect();
+        let pools = self.pools();
+        let expected: BTreeSet<ShardId> = pools.iter().flat_map(PoolOverview::shards).collect();
+        let absent = |shard: &ShardId| (*shard, json!({"shard": shard, "connected": false}));
+        let mut shards: BTreeMap<ShardId, Value> = expected.iter().map(absent).collect();
         for view in self.distributor.shards() {
             let mut shard = json!(view);
             shard["silent"] = json!(is_silent(&view));
-            shards.insert(view.shard.0, shard);
+            shards.insert(view.shard, shard);
+        }
+        for (shard, row) in &mut shards {
+            if let Some(pool) = pools.iter().find(|pool| pool.number == shard.pool()) {
+                row["pool"] = json!(pool.name);
+                row["zone"] = json!(pool.assignments.zone(*shard));
+                row["expected"] = json!(expected.contains(shard));
+            }
         }
         shards.into_values().collect()
     }

@@ -187,9 +187,15 @@ impl AdminApi {
     }
 
     fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {
+        let pools = self.pools();
+        let shortages: Vec<String> = pools
+            .iter()
+            .flat_map(operator_pipeline::PoolOverview::shortages)
+            .collect();
         self.replica_problems()
             .into_iter()
             .chain(self.shard_problems())
+            .chain(shortages)
     }
 
     /// Why changes do not reach the shards, or will not after one more failure.

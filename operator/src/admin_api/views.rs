@@ -117,7 +117,8 @@ impl AdminApi {
             ["choices", namespace] => found(inspector.choices(scope, namespace))?,
             ["namespaces"] => json(&inspector.namespaces().map_err(busy)?),
             ["tenants"] => {
-                let assignments = self.overview.read().assignments.clone();
+                let pools = self.pools();
+                let assignments: Vec<_> = pools.iter().map(|pool| &pool.assignments).collect();
                 json(&inspector.tenants(&assignments, &query()?).map_err(busy)?)
             }
             ["pool"] => json(&self.pool()),

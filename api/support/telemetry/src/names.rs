@@ -259,9 +259,23 @@ metrics! {
     STATUSES_OUTDATED = "shardway_operator_statuses_outdated", "shardway.operator.statuses.outdated", "{object}",
         "Objects whose status the leader has yet to compute, after its election or a large change. Changes of objects do not wait for them.";
     POOL_TARGET = "shardway_pool_target_shards", "shardway.pool.target.shards", "{shard}",
-        "Number of shards that the pool must have. Only the leader reports it.";
+        "Number of shards that all pools together must have. Only the leader reports it.";
     POOL_LOAD = "shardway_pool_load_shards", "shardway.pool.load.shards", "{shard}",
-        "CPU that the common shards use or lack, in capacities of one shard. Only the leader reports it. An HPA can use it with an average value of 0.6.";
+        "CPU that the common shards of the main pool use or lack, in capacities of one shard. Only the leader reports it. An HPA can use it with an average value of 0.6.";
+    POOL_SHARDS = "shardway_pool_shards", "shardway.pool.shards", "{shard}",
+        "Shards of each `pool`, by `state`: the pool must have them (`target`), they can get Gateways (`usable`), or they report (`reporting`). Only the leader reports it.";
+    POOL_UTILIZATION = "shardway_pool_utilization_ratio", "shardway.pool.utilization", "1",
+        "Mean demand on the common shards of each `pool`, as a part of their capacity, by `resource`: `cpu`, `connections` or `memory`. Only the leader reports it.";
+    POOL_GATEWAYS = "shardway_pool_gateways", "shardway.pool.gateways", "{object}",
+        "Gateways of each `pool`. Only the leader reports it.";
+    POOL_LIMITED_TENANTS = "shardway_pool_limited_tenants", "shardway.pool.limited.tenants", "{tenant}",
+        "Tenants of each `pool` that saturate their shards and cannot get more, by `resource`. Only the leader reports it.";
+    POOL_SINGLE_ZONE_TENANTS = "shardway_pool_single_zone_tenants", "shardway.pool.single.zone.tenants", "{tenant}",
+        "Tenants of each `pool` with several shards that are all in one zone, although the pool has several zones. Only the leader reports it.";
+    POOL_REPAIRS = "shardway_pool_repairs_total", "shardway.pool.repairs", "{move}",
+        "Tenants that this leader has moved to another shard of a `pool` by itself, by `cause`: `spread` over zones and nodes, or `load`.";
+    POOL_SHARD_INFO = "shardway_pool_shard_info", "shardway.pool.shard.info", "{shard}",
+        "1 for each `shard`, with its `pool` and its `zone`. Only the leader reports it.";
     ROUTES_REFUSED = "shardway_routes_refused", "shardway.routes.refused", "{object}",
         "Routes that are not served because their namespace exceeds the limit for its configuration.";
     GATEWAYS_AT_LIMIT = "shardway_gateways_at_limit", "shardway.gateways.at_limit", "{gateway}",

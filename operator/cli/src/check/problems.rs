@@ -229,7 +229,8 @@ impl Findings {
 
 pub(crate) fn translate(index: &Index) -> Translation {
     // The output of `helm template` contains the ShardPool that its GatewayClass refers to.
-    let pool = index.pools().next();
+    let pools = index.pools();
+    let pool = pools.min_by_key(|pool| pool.meta.name != api_pool::DEFAULT_POOL);
     let settings = Settings {
         pool: pool.map(|pool| PoolKey::new(&pool.meta.namespace, &pool.meta.name)),
         ..Settings::default()

@@ -61,9 +61,12 @@ impl Index {
             .unwrap_or(ExternalAuthHeaders::Listed)
     }
 
-    /// `externalAuthHeaders` of the ShardPool, if it is set.
+    /// `externalAuthHeaders` of the main pool, if it is set. In a folder, any ShardPool can set it.
     pub fn external_auth_headers_of_pool(&self) -> Option<ExternalAuthHeaders> {
-        self.pools().next()?.external_auth_headers()
+        match &self.main_pool {
+            Some(main) => self.pool(main)?.external_auth_headers(),
+            None => self.pools().find_map(|pool| pool.external_auth_headers()),
+        }
     }
 
     /// Sets the default of the installation, which is Listed until then. Returns what must be

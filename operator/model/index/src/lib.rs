@@ -110,6 +110,8 @@ pub struct Index {
     secrets: BTreeMap<CertificateKey, Arc<Secret>>,
     config_maps: BTreeMap<ObjectKey, Arc<ConfigMap>>,
     pools: BTreeMap<PoolKey, Arc<ShardPool>>,
+    /// The main pool in a cluster.
+    main_pool: Option<PoolKey>,
     crds: BTreeMap<String, Arc<Crd>>,
     rejected: BTreeMap<ObjectKey, Rejected>,
     by_name: ByName,
@@ -129,6 +131,14 @@ impl Index {
     /// An empty index.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// An empty index of an installation with this main pool; `None` without a cluster.
+    pub fn with_main_pool(main_pool: Option<PoolKey>) -> Self {
+        Self {
+            main_pool,
+            ..Self::default()
+        }
     }
 
     /// The Rollbacks. Translate does not read them.

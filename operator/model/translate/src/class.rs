@@ -2,14 +2,13 @@
 
 use api::condition::{Reason, types};
 use api::kind::Presence;
-use api::{Kind, POOL_GROUP, PoolKey};
+use api::{Kind, PoolName};
 use operator_index::Index;
 use operator_objects::spec::GatewayClass;
 
 use crate::Settings;
 use crate::feature::{EXTERNAL_AUTH_RELEASE, release_of, supported};
-use crate::problem::Problem;
-use crate::shared_address::Front;
+use crate::pool::pool_of_class;
 use crate::status::{ClassStatus, Condition, class_object};
 
 /// Whether a class names this controller.
@@ -35,19 +34,23 @@ pub(crate) fn translate_class(
             rejected.message(),
             rejected.generation,
         ),
-        (Some(class), None) => match parameters_problem(view, class, settings) {
-            Some(problem) => Condition::no(
+        (Some(class), None) => match pool_of_class(view, class, settings) {
+            Err(problem) => Condition::no(
                 types::ACCEPTED,
                 problem.reason,
                 problem.to_string(),
                 class.meta.generation,
             ),
-            None => Condition::yes(
+            Ok(pool) => Condition::yes(
                 types::ACCEPTED,
                 Reason::Accepted,
-                match &settings.pool {
-                    Some(pool) => format!("served by Shardway, ShardPool {pool}"),
-                    None => "served by Shardway".to_owned(),
+                match (pool, &settings.pool) {
+                    (PoolName::Additional(name), _) => {
+                        let namespace = settings.platform_namespace();
+                        format!("served by Shardway, ShardPool {namespace}/{name}")
+                    }
+                    (PoolName::Main, Some(pool)) => format!("served by Shardway, ShardPool {pool}"),
+                    (PoolName::Main, None) => "served by Shardway".to_owned(),
                 },
                 class.meta.generation,
             ),
@@ -58,47 +61,6 @@ pub(crate) fn translate_class(
         conditions: vec![accepted, version],
         supported_features: supported(view, settings),
     })
-}
-
-/// Why the parameters of a class are invalid. Its Gateways then use the defaults.
-///
-/// Source: gateway-api v1 `GatewayClassSpec.parametersRef`, `GatewayClassReasonInvalidParameters`.
-pub(crate) fn parameters_problem(
-    view: &Index,
-    class: &GatewayClass,
-    settings: &Settings,
-) -> Option<Problem> {
-    if let Some(front) = class.front() {
-        return Front::of(view, &front, settings)
-            .err()
-            .map(|problem| problem.at("spec.parametersRef"));
-    }
-    let of = class.parameters_ref.as_ref()?;
-    let given = match &of.namespace {
-        Some(namespace) => format!("{} {namespace}/{}", of.kind, of.name),
-        None => format!("{} {}", of.kind, of.name),
-    };
-    let fix = match &settings.pool {
-        Some(pool) => format!("refer to ShardPool {pool} of group {POOL_GROUP} or remove it"),
-        None => "remove it".to_owned(),
-    };
-    let text = if of.kind != Kind::ShardPool {
-        format!(
-            "{given} of group {:?} is not supported; {fix}",
-            of.kind.group()
-        )
-    } else {
-        let named = PoolKey::new(of.namespace.as_deref().unwrap_or_default(), &of.name);
-        match &settings.pool {
-            Some(pool) if *pool == named => match view.pool(pool) {
-                Some(_) => return None,
-                None => format!("{given} does not exist; create it or remove the reference"),
-            },
-            _ => format!("{given} does not belong to this installation; {fix}"),
-        }
-    };
-    let message = format!("{text}. Gateways of this class use default parameters");
-    Some(Problem::new(Reason::InvalidParameters, message).at("spec.parametersRef"))
 }
 
 /// Minor versions of Gateway API v1 whose CRDs are tested.

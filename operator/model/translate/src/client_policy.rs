@@ -70,7 +70,7 @@ pub(crate) fn apply(
     }
     let has_guests =
         role == AddressRole::Front || gateway.allowed_listeners != AllowedNamespaces::None;
-    let mut http3 = Http3Ports::new(view, settings, has_guests);
+    let mut http3 = Http3Ports::new(view, settings, gateway, has_guests);
     let ports = BTreeMap::from_iter(ports.into_iter().map(|(port, own)| {
         let mut own = port_settings(&own);
         http3.decide(port, &mut own, listeners, siblings);

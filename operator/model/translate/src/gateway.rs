@@ -26,9 +26,10 @@ pub(crate) use self::group::ListenerGroup;
 pub(crate) use self::listener_set::{ListenerSetOutput, translate_listener_set};
 use self::listeners::{ListenerContext, Listeners, translate_listeners};
 use crate::certificate::Certificates;
-use crate::class::{is_ours, parameters_problem};
+use crate::class::is_ours;
 use crate::infrastructure::{GatewayInfrastructure, config_map, infrastructure, restrict};
 use crate::listener::ListenerSource;
+use crate::pool::{ServedAs, pool_of_gateway};
 use crate::problem::Problem;
 use crate::siblings::Siblings;
 use crate::status::{Condition, GatewayStatus, ListenerStatus, gateway_object, newest_generation};
@@ -60,6 +61,10 @@ pub(crate) struct GatewayOutput {
     pub(crate) attachable: Attachable,
     /// The desired properties of its Service; `None` if they are invalid.
     pub(crate) infrastructure: Option<GatewayInfrastructure>,
+    /// Its `gatewayClassName`, if it is served.
+    pub(crate) class: Option<String>,
+    /// Its pool; `None` if it must stay where it is.
+    pub(crate) pool: Option<api::PoolName>,
     /// The ConfigMap with its parameters, even if it does not exist.
     pub(crate) config_map: Option<ObjectKey>,
     /// Its status. [`crate::Translation`] adds the numbers of routes and ListenerSets.
@@ -106,6 +111,7 @@ pub(crate) struct AttachableListener {
 /// A rejected Gateway without a valid version has a status but no entries, because its class is unknown.
 pub(crate) fn translate_gateway(
     context: ParentContext<'_>,
+    served: Option<&ServedAs>,
     attached_listener_sets: u32,
     certificates: &mut Certificates,
     siblings: Siblings<'_>,
@@ -131,27 +137,45 @@ pub(crate) fn translate_gateway(
     if !is_ours(class, settings) {
         return None;
     }
-    let mut output =
-        match Admission::new(view, key, ListenerOwner::Gateway, gateway, settings, taken) {
-            Ok(admission) => {
-                let gateway = admission.with_generated_name(gateway);
-                translate(
-                    context,
-                    &gateway,
-                    &admission,
-                    attached_listener_sets,
-                    certificates,
-                    siblings,
-                )
-            }
-            Err((problem, wanted)) => {
-                let accepted =
-                    Condition::problem(types::ACCEPTED, &problem, gateway.meta.generation);
-                let mut output = GatewayOutput::without_entries(accepted);
-                output.group.admitted.wanted.extend(wanted);
-                return Some(output);
-            }
-        };
+    let pool = pool_of_gateway(view, gateway, class, settings);
+    let can_stay = || served.is_some_and(|served| served.can_stay(view, gateway));
+    let admission = Admission::new(view, key, ListenerOwner::Gateway, gateway, settings, taken);
+    let admission = admission.and_then(|admission| match &pool {
+        Err(problem) if !can_stay() => Err((problem.clone(), None)),
+        Ok(_) | Err(_) => Ok(admission),
+    });
+    let mut output = match admission {
+        Ok(admission) => {
+            let gateway = admission.with_generated_name(gateway);
+            translate(
+                context,
+                &gateway,
+                &admission,
+                attached_listener_sets,
+                certificates,
+                siblings,
+            )
+        }
+        Err((problem, wanted)) => {
+            let accepted = Condition::problem(types::ACCEPTED, &problem, gateway.meta.generation);
+            let mut output = GatewayOutput::without_entries(accepted);
+            output.group.admitted.wanted.extend(wanted);
+            return Some(output);
+        }
+    };
+    match pool {
+        Ok(pool) => output.pool = Some(pool),
+        Err(problem) => {
+            let message = format!("{problem}; until then, the Gateway stays where it is served");
+            let generation = gateway.meta.generation;
+            let conditions = &mut output.status.conditions;
+            conditions.retain(|condition| condition.type_ != types::ACCEPTED);
+            conditions.insert(
+                0,
+                Condition::no(types::ACCEPTED, problem.reason, message, generation),
+            );
+        }
+    }
     telemetry::apply(view, settings, key, &mut output);
     let collector = output
         .spec
@@ -208,6 +232,8 @@ impl GatewayOutput {
             telemetry: None,
             attachable: Attachable::default(),
             infrastructure: None,
+            class: None,
+            pool: None,
             config_map: None,
             status: GatewayStatus {
                 conditions: vec![accepted],
@@ -292,18 +318,10 @@ fn translate(
             .certificates
             .extend(certificate.clone().map(|of| (key.clone(), of)));
     }
-    let class = view.class(&gateway.class_name);
-    let has_default_parameters =
-        class.is_some_and(|class| parameters_problem(view, class, settings).is_some());
     let generation = gateway.meta.generation;
     let accepted = match &refused {
         Some(problem) => Condition::problem(types::ACCEPTED, problem, generation),
-        None => accepted(
-            gateway,
-            &own,
-            attached_listener_sets,
-            has_default_parameters,
-        ),
+        None => accepted(gateway, &own, attached_listener_sets),
     };
     let mut conditions = vec![
         accepted,
@@ -326,6 +344,8 @@ fn translate(
         telemetry: None,
         attachable,
         infrastructure,
+        class: Some(gateway.class_name.clone()),
+        pool: None,
         config_map,
         status: GatewayStatus {
             conditions,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::condition::{Reason, types};
-use api::{Kind, ObjectKey, PoolKey};
+use api::{Kind, ObjectKey};
 use api_pool::ServiceSettings;
 use operator_index::Index;
 use operator_objects::spec::{Gateway, GatewayAddress, ObjectRef};
@@ -87,7 +87,7 @@ pub(crate) fn restrict(
     let mut omitted = allowed.restrict_annotations(&mut requested.annotations);
     if let Some(parameters) = &mut requested.parameters {
         omitted.extend(
-            allowed.restrict_parameters(&pool_settings(view, settings.pool.as_ref()), parameters),
+            allowed.restrict_parameters(&pool_settings(view, gateway, settings), parameters),
         );
     }
     if omitted.is_empty() {
@@ -132,7 +132,7 @@ fn parameters(
             "{key} does not exist; create it or remove the reference"
         ));
     };
-    match pool_settings(view, settings.pool.as_ref()).overridden(&map.data) {
+    match pool_settings(view, gateway, settings).overridden(&map.data) {
         Ok(_) => Ok(map.data.clone()),
         Err(error) => Err(format!("{key}: {error}")),
     }
@@ -140,8 +140,8 @@ fn parameters(
 
 /// The pool's settings, which the parameters of a Gateway override. The status of the pool reports invalid settings, so they
 /// are ignored here.
-fn pool_settings(view: &Index, pool: Option<&PoolKey>) -> ServiceSettings {
-    let pool = pool.and_then(|pool| view.pool(pool));
+fn pool_settings(view: &Index, gateway: &Gateway, settings: &Settings) -> ServiceSettings {
+    let pool = crate::pool::pool_object(view, gateway, settings);
     let service = pool.and_then(|pool| pool.spec.get("service")).cloned();
     service
         .and_then(|service| serde_json::from_value(service).ok())

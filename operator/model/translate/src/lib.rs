@@ -62,6 +62,7 @@ mod overlap;
 mod platform_certificate;
 mod policy_attachment;
 mod policy_data;
+mod pool;
 mod problem;
 mod protocol;
 mod quarantine;
@@ -89,6 +90,7 @@ pub use class::is_tested_version;
 pub use feature::{FEATURES, Feature, Requirement};
 pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
+pub use pool::{ServedAs, additional_pools};
 pub use quota::{AdmittedListeners, QuotaObject};
 
 pub use platform_certificate::{SHARED_CERTIFICATE_OPTION, is_platform_certificate};

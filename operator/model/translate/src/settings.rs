@@ -5,7 +5,7 @@ use api::PoolKey;
 /// Settings of the installation on which statuses depend.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// The ShardPool of the installation; `None` outside a cluster.
+    /// The main pool of the installation; `None` outside a cluster.
     pub pool: Option<PoolKey>,
     /// Whether Services of type ExternalName can be backends.
     pub external_names: bool,
@@ -34,7 +34,13 @@ impl Settings {
     /// Default of [`Settings::namespace_endpoints_max`], which need about 30 MiB in a shard.
     pub const NAMESPACE_ENDPOINTS_MAX: usize = 100_000;
 
-    /// The namespace whose policies can target a GatewayClass or a Tenant.
+    /// Whether a class that refers to this ShardPool refers to the main pool.
+    pub fn is_main_pool(&self, key: &PoolKey) -> bool {
+        let of_folder = key.name == api_pool::DEFAULT_POOL;
+        self.pool.as_ref().map_or(of_folder, |main| main == key)
+    }
+
+    /// The namespace with the ShardPools, whose policies can target a GatewayClass or a Tenant.
     pub fn platform_namespace(&self) -> &str {
         self.pool
             .as_ref()

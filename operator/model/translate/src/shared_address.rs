@@ -9,7 +9,7 @@ use api::condition::Reason;
 use api::{GatewayKey, ListenerOwner, Timestamp};
 use api_snapshot::tenancy::Sharing;
 use operator_index::{Index, Parent, suffixes};
-use operator_objects::spec::{Gateway, Listener, Protocol};
+use operator_objects::spec::{Gateway, GatewayClass, Listener, Protocol};
 
 use crate::Settings;
 use crate::hostname::{covers, wider};
@@ -38,6 +38,7 @@ pub(crate) fn sharing(view: &Index, gateway: &Gateway, settings: &Settings) -> O
 #[derive(Clone, Copy)]
 pub(crate) struct Front<'v> {
     gateway: &'v Gateway,
+    pub(crate) class: &'v GatewayClass,
     domain: &'v str,
 }
 
@@ -59,20 +60,24 @@ impl<'v> Front<'v> {
             .gateway(key)
             .ok_or_else(|| invalid("does not exist; create it"))?;
         let class = view.class(&gateway.class_name);
-        if !class.is_some_and(|class| {
+        let Some(class) = class.filter(|class| {
             class.controller_name == settings.controller_name && class.front().is_none()
-        }) {
+        }) else {
             return Err(invalid(
                 "needs a GatewayClass of this controller whose Gateways have their own addresses",
             ));
-        }
+        };
         let domain = gateway
             .listeners
             .iter()
             .find_map(|listener| listener.hostname.as_ref()?.strip_prefix("*."));
         let domain =
             domain.ok_or_else(|| invalid("needs a listener with the hostname *.DOMAIN"))?;
-        Ok(Self { gateway, domain })
+        Ok(Self {
+            gateway,
+            class,
+            domain,
+        })
     }
 
     /// The name that a member gets. A namespace contains no dot, so two members never get the same name.

@@ -41,6 +41,12 @@ impl<'v> TenantSettings<'v> {
         }
     }
 
+    /// The classes that its Gateways can use; `None` for all.
+    pub(crate) fn gateway_classes(self) -> Option<&'v [String]> {
+        let own = self.own.gateway_classes.as_deref();
+        own.or(self.defaults.gateway_classes.as_deref())
+    }
+
     /// The share of a busy shard.
     pub fn weight(self) -> u32 {
         self.own

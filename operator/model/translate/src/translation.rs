@@ -70,6 +70,8 @@ pub struct Translation {
     classes: BTreeMap<String, ClassStatus>,
     /// The values of the large maps are boxed, because a tree that is filled in order stays half empty.
     gateways: BTreeMap<GatewayKey, Box<TranslatedGateway>>,
+    /// From [`Translation::restore_served`] to the end of the next update: what the shards serve.
+    committed_gateways: Option<BTreeMap<GatewayKey, crate::ServedAs>>,
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
     routes: BTreeMap<RouteKey, Box<TranslatedRoute>>,
@@ -321,6 +323,7 @@ impl Translation {
         for key in &dirty.trust_bundles {
             self.trust_bundles.refresh(key);
         }
+        self.committed_gateways = None;
         Changes {
             gateways: gateway_changes(update.entries, update.removed),
             backends,

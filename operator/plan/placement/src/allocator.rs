@@ -3,6 +3,7 @@
 mod allocation;
 mod moving;
 mod occupancy;
+mod pools;
 mod ports;
 mod restore;
 mod retired_ports;
@@ -10,7 +11,7 @@ mod retired_ports;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use api::{GatewayKey, PortKey, ShardId, TenantId};
+use api::{GatewayKey, PoolNumber, PortKey, ShardId, TenantId};
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::{Sharing, Tier};
 
@@ -59,8 +60,10 @@ pub enum AddressRequest {
 /// The requirements of a Gateway.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// The tenant that owns the Gateway. All Gateways of a tenant are on the same shards.
+    /// The tenant that owns the Gateway. All Gateways of a tenant in one pool are on the same shards.
     pub tenant: TenantId,
+    /// Its pool; `None` if it must stay in the one that it has. A member is in the pool of its front.
+    pub pool: Option<PoolNumber>,
     /// The tier of the tenant.
     pub tier: Tier,
     /// Its role at a shared address. A member requests no ports and no address.
@@ -134,8 +137,9 @@ pub enum PlanError {
 /// The allocations of all Gateways. Only the leader's pipeline changes them.
 #[derive(Debug)]
 pub struct Allocator {
-    assignments: Assignments,
-    /// Whether a Gateway has got another tenant or role, and may have to move.
+    main_pool: Assignments,
+    additional_pools: BTreeMap<PoolNumber, Assignments>,
+    /// Whether a Gateway has got another pool, tenant or role, and may have to move.
     needs_moves: bool,
     address_mode: AddressMode,
     allocations: BTreeMap<GatewayKey, Allocation>,
@@ -146,10 +150,11 @@ pub struct Allocator {
 }
 
 impl Allocator {
-    /// An allocator for a pool of `pool` shards. `shards_per_gateway` of them serve each Gateway.
+    /// An allocator with a main pool of `pool` shards. `shards_per_gateway` of them serve each Gateway.
     pub fn new(pool: u32, shards_per_gateway: usize, address_mode: AddressMode) -> Self {
         Self {
-            assignments: Assignments::new(
+            additional_pools: BTreeMap::new(),
+            main_pool: Assignments::new(
                 (0..pool.max(1)).map(ShardId).collect(),
                 shards_per_gateway,
             ),
@@ -162,23 +167,13 @@ impl Allocator {
         }
     }
 
-    /// The shards of tenants.
-    pub fn assignments(&self) -> &Assignments {
-        &self.assignments
-    }
-
-    /// The shards of tenants. Existing Gateways follow a change with [`Moves`](crate::Moves).
-    pub fn assignments_mut(&mut self) -> &mut Assignments {
-        &mut self.assignments
-    }
-
-    /// Plans a Gateway and reserves its address and ports. An existing Gateway stays on its shards; see
-    /// [`Allocator::resize`]. Cost: O(ports) look-ups; the search for a free address continues where the last one ended.
+    /// Plans a Gateway and reserves its address and ports. An existing Gateway stays on its shards until
+    /// [`Moves`](crate::Moves) moves it. Cost: O(ports) look-ups; the search for a free address continues where the last one ended.
     pub fn plan(&mut self, gateway: &GatewayKey, request: &Request) -> Plan {
         let in_use = self.ports_in_use(gateway);
         let mut allocation = self.allocations.remove(gateway).unwrap_or_default();
         allocation.is_released = false;
-        self.set_tenant(&mut allocation, request);
+        self.set_tenant(gateway, &mut allocation, request);
         if allocation.shards.is_empty() {
             allocation.shards = self.select_shards(&allocation);
         }
@@ -257,12 +252,12 @@ impl Allocator {
             return;
         };
         allocation.is_released = true;
-        if let Some(tenant) = allocation.tenant.take() {
-            self.assignments
-                .remove_gateway(&tenant, allocation.sharing.is_some());
-            allocation.former_tenant = Some(tenant);
-        }
         allocation.unneeded.append(&mut allocation.bindings);
+        if let Some(tenant) = allocation.tenant.take() {
+            allocation.former_tenant = Some(tenant.clone());
+            let (pool, is_sharing) = (allocation.pool, allocation.sharing.is_some());
+            self.pool_mut(pool).remove_gateway(&tenant, is_sharing);
+        }
         self.remove_if_unused(gateway);
     }
 
@@ -337,12 +332,6 @@ impl Allocator {
     pub fn gateways(&self) -> impl Iterator<Item = &GatewayKey> {
         let all = self.allocations.iter();
         all.filter(|(_, of)| !of.is_released).map(|(key, _)| key)
-    }
-
-    /// The highest shard that has a Gateway. The pool must not become smaller than that. Cost: O(Gateways).
-    pub fn highest_shard(&self) -> Option<ShardId> {
-        let all = self.allocations.values();
-        all.flat_map(Allocation::all_shards).max()
     }
 
     fn unreleased(&self, gateway: &GatewayKey) -> Option<&Allocation> {

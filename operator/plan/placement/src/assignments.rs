@@ -1,19 +1,23 @@
 //! Assigns shards to tenants: shuffle sharding with bounded load.
 //!
-//! An assignment stays until it becomes invalid, the pool grows, or an administrator rebalances the pool. Load changes only the number
-//! of a tenant's shards; see [`Assignments::widen`].
+//! An assignment stays until it becomes invalid, the pool grows, an administrator rebalances the pool, or a repair moves it to another
+//! zone or away from a saturated shard. Each pool has its own [`Assignments`].
 //!
 //! Source: Mirrokni, Thorup, Zadimoghaddam, "Consistent hashing with bounded loads" (2018).
 
 mod balance;
 mod dedicated;
+mod load;
+mod spread;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 
 use api::{ShardId, TenantId};
 use api_snapshot::tenancy::Tier;
 
-pub use self::balance::{BlastRadius, TenantMove};
+pub use self::balance::{BlastRadius, TenantMove, sum_blast_radii};
+pub use self::load::{Limit, Resource, Shortage};
 use crate::rendezvous::by_weight;
 
 /// A shard with more than this multiple of the mean load gets a tenant only if no other shard can.
@@ -32,16 +36,30 @@ pub struct Assignment {
     pub gateways: u32,
     /// Number of those that are on a shared address, and so on all common shards.
     pub sharing_gateways: u32,
-    /// Its CPU on all shards, in thousandths of a core.
-    pub cpu_millis: u32,
+    /// Its traffic on all shards, in thousandths of a core. Connections count as the CPU that is the
+    /// same part of a shard's capacity; the larger of the two applies.
+    pub traffic: u32,
+    /// The memory that its tables need on each of its shards, bytes.
+    pub table_bytes: u64,
     /// The number of shards that it needs because of its load; 0 if the number of the pool suffices.
     pub widened_to: usize,
+    /// Set while it saturates its shards and cannot get more.
+    pub shortage: Option<Shortage>,
 }
 
 impl Assignment {
-    /// The load on each of its shards. An idle Gateway counts like a thousandth of a core.
-    fn load(&self) -> u64 {
-        u64::from(self.gateways) + u64::from(self.cpu_millis) / self.shards.len().max(1) as u64
+    /// Whether it has a Gateway with an address of its own, which is on `shards`.
+    pub fn has_own_addresses(&self) -> bool {
+        self.gateways > self.sharing_gateways
+    }
+
+    /// The load on each of its shards. An idle Gateway counts like a thousandth of a core, and so do
+    /// `table_bytes_per_load` of its tables.
+    fn load(&self, table_bytes_per_load: Option<NonZeroU64>) -> u64 {
+        let tables = table_bytes_per_load.map_or(0, |unit| self.table_bytes / unit);
+        u64::from(self.gateways)
+            + tables
+            + u64::from(self.traffic) / self.shards.len().max(1) as u64
     }
 }
 
@@ -52,11 +70,18 @@ pub struct Assignments {
     usable: BTreeSet<ShardId>,
     shards_per_gateway: usize,
     zones: BTreeMap<ShardId, String>,
+    nodes: BTreeMap<ShardId, String>,
+    /// Whether a tenant may have two shards in one zone or on one node without need.
+    may_be_crowded: bool,
+    /// See [`Assignments::set_capacity`].
+    table_bytes_per_load: Option<NonZeroU64>,
     tenants: BTreeMap<TenantId, Assignment>,
     /// Shards that belong to one tenant. The other usable shards are *common*.
     dedicated: BTreeSet<ShardId>,
     /// See [`Assignments::set_common_min`].
     common_min: usize,
+    /// See [`Assignments::set_common_for_load`].
+    common_for_load: usize,
     loads: BTreeMap<ShardId, u64>,
     /// Tenants whose fact may have changed.
     changed: BTreeSet<TenantId>,
@@ -102,7 +127,7 @@ impl Assignments {
             .shards
             .iter()
             .copied()
-            .filter(|_| assignment.gateways > assignment.sharing_gateways);
+            .filter(|_| assignment.has_own_addresses());
         let common = self.common().filter(|_| assignment.sharing_gateways > 0);
         Vec::from_iter(own.chain(common).collect::<BTreeSet<_>>())
     }
@@ -119,20 +144,25 @@ impl Assignments {
         self.assign_all(&common_before);
     }
 
-    /// Sets the zone of a shard, for later assignments.
-    pub fn set_zone(&mut self, shard: ShardId, zone: &str) {
-        self.zones.insert(shard, zone.to_owned());
-    }
-
-    /// Sets the CPU of a tenant, for later assignments.
-    pub fn set_cpu(&mut self, tenant: &TenantId, cpu_millis: u32) {
-        self.change(tenant, |assignment| assignment.cpu_millis = cpu_millis);
+    /// Number of its Gateways. Cost: O(tenants).
+    pub fn gateways(&self) -> usize {
+        let counts = self
+            .tenants
+            .values()
+            .map(|assignment| assignment.gateways as usize);
+        counts.sum()
     }
 
     /// Sets [`Assignment::widened_to`]. The tenant keeps its shards as far as possible.
     pub fn widen(&mut self, tenant: &TenantId, shards: usize) {
         self.change(tenant, |assignment| assignment.widened_to = shards);
-        self.assign(tenant);
+        let assignment = self.tenants.get(tenant);
+        if assignment.is_some_and(|assignment| assignment.tier == Tier::Dedicated) {
+            self.assign_all(&self.common().collect());
+        } else {
+            self.assign(tenant);
+            self.may_be_crowded = true;
+        }
     }
 
     /// Sets the requested tier of a tenant that has a Gateway.
@@ -205,7 +235,7 @@ impl Assignments {
         {
             return;
         }
-        let is_widened = tier == Tier::Shuffle && shards.len() > self.shards_per_gateway;
+        let is_widened = tier != Tier::Shared && shards.len() > self.shards_per_gateway;
         self.change(tenant, |assignment| {
             (assignment.requested_tier, assignment.tier) = (tier, tier);
             assignment.shards = shards.to_vec();
@@ -229,7 +259,7 @@ impl Assignments {
             .collect();
         self.fill(&new);
         self.changed.extend(tenants);
-        self.needs_moves = true;
+        (self.needs_moves, self.may_be_crowded) = (true, true);
     }
 
     /// Gives a tenant without dedicated shards the right number of common ones.
@@ -261,7 +291,7 @@ impl Assignments {
         self.set_shards(tenant, tier, shards);
     }
 
-    /// Chooses `count` of the candidates. It prefers current shards, then unused zones, then shards that are not full, then the given order.
+    /// Chooses `count` of the candidates. It prefers current shards, then unused zones and nodes, then shards that are not full, then the given order.
     fn choose(
         &self,
         mut candidates: Vec<ShardId>,
@@ -278,7 +308,7 @@ impl Assignments {
                 let shard = candidates[*at];
                 (
                     !current.contains(&shard),
-                    self.in_same_zone(shard, &chosen),
+                    self.crowding(shard, &chosen),
                     is_full(shard),
                 )
             };
@@ -286,15 +316,6 @@ impl Assignments {
             chosen.extend(best.map(|at| candidates.remove(at)));
         }
         chosen
-    }
-
-    /// Number of `others` in the zone of a shard.
-    fn in_same_zone(&self, shard: ShardId, others: &[ShardId]) -> usize {
-        let zone = self.zones.get(&shard);
-        others
-            .iter()
-            .filter(|other| zone.is_some() && self.zones.get(other) == zone)
-            .count()
     }
 
     fn load(&self, shard: ShardId) -> u64 {
@@ -322,11 +343,11 @@ impl Assignments {
             return;
         };
         for shard in &assignment.shards {
-            *self.loads.entry(*shard).or_default() -= assignment.load();
+            *self.loads.entry(*shard).or_default() -= assignment.load(self.table_bytes_per_load);
         }
         change(assignment);
         for shard in &assignment.shards {
-            *self.loads.entry(*shard).or_default() += assignment.load();
+            *self.loads.entry(*shard).or_default() += assignment.load(self.table_bytes_per_load);
         }
     }
 }

@@ -13,7 +13,8 @@
 //! - In a cluster, bindings have no addresses: the Gateway's Service forwards to its target ports.
 //! - A shard drops a moved Gateway only after other shards serve it and receive its traffic. The target ports are the same
 //!   on all shards of the Gateway, including those that join and leave.
-//! - All Gateways of a tenant are on the same shards, except for those on a shared address. A dedicated shard has one tenant.
+//! - A Gateway is only on shards of its pool, except while it moves from another one.
+//! - All Gateways of a tenant in one pool are on the same shards, except for those on a shared address. A dedicated shard has one tenant.
 //!
 //! This crate deliberately does not know: sockets (a shard reports a port that it cannot bind), protocols of listeners, clocks.
 
@@ -27,5 +28,7 @@ pub use address::{AddressRange, ParseRangeError};
 pub use allocator::{
     AddressMode, AddressRequest, Allocator, MovePlan, Plan, PlanError, PortRules, Request,
 };
-pub use assignments::{Assignment, Assignments, BlastRadius, TenantMove};
+pub use assignments::{
+    Assignment, Assignments, BlastRadius, Limit, Resource, Shortage, TenantMove, sum_blast_radii,
+};
 pub use moves::{MoveStep, Moves, Settings as MoveSettings};

@@ -12,12 +12,15 @@
 //! If the pool changes again during a move, the move continues from the current shards to the new destination.
 //! After a change of leader, moves continue from the committed placements.
 
+mod queue;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, PortKey, Revision, ShardId};
+use api::{GatewayKey, PoolNumber, PortKey, Revision, ShardId};
 use api_snapshot::facts::{Binding, Placement};
 
+use self::queue::Queue;
 use crate::Allocator;
 
 /// A Gateway that is joining for longer than this no longer delays other moves: one of its new shards may not exist yet.
@@ -26,7 +29,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Limits and pauses of moves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settings {
-    /// Maximum number of Gateways that join new shards at the same time, and of steps in one commit.
+    /// Maximum number of Gateways that join new shards of one pool at the same time, and of steps in one commit.
     pub at_once_max: usize,
     /// How long the old shards continue to serve after the traffic was redirected.
     pub leave_after: Duration,
@@ -52,7 +55,7 @@ pub struct MoveStep {
 #[derive(Debug)]
 pub struct Moves {
     settings: Settings,
-    queue: BTreeSet<GatewayKey>,
+    queue: Queue,
     /// Gateways that leave the queue first, the busiest one last.
     busiest: Vec<GatewayKey>,
     in_progress: BTreeMap<GatewayKey, Move>,
@@ -92,7 +95,7 @@ impl Moves {
     pub fn new(settings: Settings) -> Self {
         Self {
             settings,
-            queue: BTreeSet::new(),
+            queue: Queue::default(),
             busiest: Vec::new(),
             in_progress: BTreeMap::new(),
             restarted_at: Revision(0),
@@ -136,9 +139,20 @@ impl Moves {
         (self.queue.len(), self.in_progress.len())
     }
 
+    /// Whether a Gateway moves to a pool, within it, or out of it.
+    pub fn is_moving_in(&self, pool: PoolNumber, allocator: &Allocator) -> bool {
+        let placements = self
+            .in_progress
+            .keys()
+            .filter_map(|gateway| allocator.placement(gateway));
+        let mut shards = placements.flat_map(|placement| placement.all_shards());
+        self.queue.has_pool(pool) || shards.any(|shard| shard.pool() == pool)
+    }
+
     /// Queues the Gateways that must move after a change of the pool. Cost: O(Gateways, pool).
     pub fn plan(&mut self, allocator: &Allocator) {
-        self.queue = allocator.misplaced();
+        self.queue = Queue::default();
+        self.queue.extend(allocator, allocator.misplaced());
         self.in_progress
             .retain(|gateway, _| self.queue.contains(gateway));
     }
@@ -157,7 +171,7 @@ impl Moves {
 
     /// Forgets all moves.
     pub fn clear(&mut self) {
-        self.queue.clear();
+        self.queue = Queue::default();
         self.in_progress.clear();
     }
 
@@ -231,14 +245,16 @@ impl Moves {
     /// contains their effects.
     pub fn due(&mut self, allocator: &mut Allocator, now: Duration) -> Vec<MoveStep> {
         let mut steps = self.advance(allocator, now);
-        let mut joining = self
-            .in_progress
-            .values()
-            .filter(|current| matches!(current.phase, Phase::Joining { since } if now < since + JOIN_TIMEOUT))
-            .count();
-        while joining < self.settings.at_once_max
-            && steps.len() < self.settings.at_once_max
-            && let Some(gateway) = self.next_queued()
+        let mut joining: BTreeMap<PoolNumber, usize> = BTreeMap::new();
+        for (gateway, current) in &self.in_progress {
+            if matches!(current.phase, Phase::Joining { since } if now < since + JOIN_TIMEOUT) {
+                *joining
+                    .entry(allocator.pool_of(gateway).unwrap_or_default())
+                    .or_default() += 1;
+            }
+        }
+        while steps.len() < self.settings.at_once_max
+            && let Some(gateway) = self.next_queued(&joining)
         {
             let before = allocator.placement(&gateway);
             let current = self.in_progress.entry(gateway.clone());
@@ -262,7 +278,9 @@ impl Moves {
             };
             let has_changed = before.as_ref() != Some(&placement) || !planned.bindings.is_empty();
             if !placement.joining.is_empty() {
-                joining += 1;
+                *joining
+                    .entry(allocator.pool_of(&gateway).unwrap_or_default())
+                    .or_default() += 1;
                 current.phase = Phase::Joining { since: now };
             } else if placement.leaving.is_empty() {
                 self.in_progress.remove(&gateway);
@@ -286,8 +304,10 @@ impl Moves {
             }
         }
         for step in &steps {
-            self.queue
-                .extend(allocator.misplaced_members(&step.gateway).cloned());
+            self.queue.extend(
+                allocator,
+                allocator.misplaced_members(&step.gateway).cloned(),
+            );
         }
         steps
     }
@@ -313,14 +333,15 @@ impl Moves {
         }
     }
 
-    fn next_queued(&mut self) -> Option<GatewayKey> {
-        if self.queue.is_empty() {
-            return None;
-        }
+    /// `joining` has the number of Gateways that join each pool now.
+    fn next_queued(&mut self, joining: &BTreeMap<PoolNumber, usize>) -> Option<GatewayKey> {
+        let has_room = |pool| joining.get(&pool).copied().unwrap_or(0) < self.settings.at_once_max;
+        let first = self.queue.first(has_room)?.clone();
         let mut busiest = std::iter::from_fn(|| self.busiest.pop());
-        busiest
-            .find(|gateway| self.queue.remove(gateway))
-            .or_else(|| self.queue.pop_first())
+        let gateway = busiest.find(|gateway| self.queue.pool_of(gateway).is_some_and(has_room));
+        let gateway = gateway.unwrap_or(first);
+        self.queue.remove(&gateway);
+        Some(gateway)
     }
 
     /// Takes the next steps of moves in progress.
@@ -377,7 +398,7 @@ impl Moves {
         for gateway in finished {
             self.in_progress.remove(&gateway);
         }
-        self.queue.extend(resumed);
+        self.queue.extend(allocator, resumed);
         steps
     }
 }

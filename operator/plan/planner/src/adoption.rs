@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::target_port::TargetPort;
-use api::{GatewayKey, PortKey, Revision, ShardId};
+use api::{GatewayKey, PoolName, PoolNumber, PortKey, Revision, ShardId, TenantId};
 use api_snapshot::facts::{Binding, Placement, PortOwner};
 use api_snapshot::tenancy::{PoolFact, TenantFact};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
@@ -73,10 +73,19 @@ impl Planner {
         };
         let active = allocations.iter().filter(|(key, _)| holds(key));
         let mut taken = BTreeSet::from_iter(active.flat_map(|(_, of)| claims(of)));
-        let (mut plan, mut adopted, mut tenants) =
-            (Plan::default(), BTreeSet::new(), BTreeSet::new());
+        let (mut plan, mut adopted) = (Plan::default(), BTreeSet::new());
+        let mut tenants: BTreeMap<TenantId, BTreeMap<PoolNumber, Vec<ShardId>>> = BTreeMap::new();
         let mut used_shards = BTreeSet::new();
-        for (gateway, location) in locations {
+        for (gateway, mut location) in locations {
+            // A tenant can write slices, and must not reach another pool with them.
+            let pool = self
+                .translation()
+                .pool(&gateway)
+                .and_then(|name| match name {
+                    PoolName::Main => Some(PoolNumber::MAIN),
+                    PoolName::Additional(name) => Some(committed.additional_pool(name)?.number),
+                });
+            location.shards.retain(|shard| Some(shard.pool()) == pool);
             if is_active(committed, &gateway)
                 || location.shards.is_empty()
                 || self
@@ -94,10 +103,11 @@ impl Planner {
             taken.extend(claims(&allocation));
             used_shards.extend(allocation.0.shards.iter().copied());
             let tenant = self.versions.translation().tenant(&gateway);
-            if self.versions.translation().sharing(&gateway).is_none()
-                && tenants.insert(tenant.clone())
-            {
-                self.adopt_tenant(committed, tenant, &allocation.0.shards, &mut plan);
+            if self.versions.translation().sharing(&gateway).is_none() {
+                let pools = tenants.entry(tenant).or_default();
+                pools
+                    .entry(pool.unwrap_or_default())
+                    .or_insert_with(|| allocation.0.shards.clone());
             }
             replace(
                 committed,
@@ -116,6 +126,11 @@ impl Planner {
                 replace(committed, &gateway, Some(allocation), rest, &mut plan);
             }
         }
+        for (tenant, pools) in tenants {
+            self.adopt_tenant(committed, tenant, pools, &mut plan);
+        }
+        // The pods have told the shards of the other pools.
+        used_shards.retain(|shard| shard.pool() == PoolNumber::MAIN);
         self.adopt_pool(committed, &used_shards, &mut plan);
         self.adopted.extend(adopted);
         plan
@@ -174,6 +189,7 @@ impl Planner {
             self.versions.index(),
             self.versions.translation(),
             gateway,
+            None,
             &[],
         );
         let mut addresses = location
@@ -189,8 +205,8 @@ impl Planner {
     fn adopt_tenant(
         &self,
         committed: &RoutingSnapshot,
-        tenant: api::TenantId,
-        shards: &[ShardId],
+        tenant: TenantId,
+        pools: BTreeMap<PoolNumber, Vec<ShardId>>,
         plan: &mut Plan,
     ) {
         let tier = TenantSettings::of(self.versions.index(), &tenant).tier();
@@ -202,13 +218,16 @@ impl Planner {
                 ..TenantFact::default()
             }),
         };
-        fact.shards = shards.to_vec();
+        fact.shards
+            .retain(|shard| !pools.contains_key(&shard.pool()));
+        fact.shards.extend(pools.into_values().flatten());
+        fact.shards.sort_unstable();
         plan.put(committed, &key, &Fact::Tenant(fact));
     }
 
     /// An autoscaled pool can be larger than its spec.
     fn adopt_pool(&self, committed: &RoutingSnapshot, used: &BTreeSet<ShardId>, plan: &mut Plan) {
-        let (Some(highest), Some(sizing)) = (used.last(), &self.tenancy.sizing) else {
+        let (Some(highest), Some(sizing)) = (used.last(), self.sizing()) else {
             return;
         };
         let mut pool = match committed_fact(committed, &FactKey::Pool) {

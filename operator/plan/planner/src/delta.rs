@@ -133,6 +133,7 @@ pub(crate) fn placement_request(
     index: &Index,
     translation: &Translation,
     gateway: &GatewayKey,
+    pool: Option<api::PoolNumber>,
     kept: &[(ListenerKey, ListenerSpec)],
 ) -> Request {
     let kept = kept.iter().flat_map(|(_, listener)| listener.bound_ports());
@@ -148,6 +149,7 @@ pub(crate) fn placement_request(
     Request {
         tier: TenantSettings::of(index, &tenant).tier(),
         tenant,
+        pool,
         sharing,
         address: if is_member {
             AddressRequest::Static(Vec::new())

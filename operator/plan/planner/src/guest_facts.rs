@@ -35,6 +35,7 @@ impl Planner {
             .object_above(level)
             .cloned()
             .or_else(|| (level < Level::GUESTS).then(limited_guest)?)
+            .or_else(|| self.pool_above(level))
     }
 
     /// Whether a tenant has a budget or a weight.
@@ -113,12 +114,10 @@ impl Planner {
 
     /// The shards that count traffic for a tenant, in ascending order.
     pub(crate) fn shards_of_tenant(&self, tenant: &TenantId) -> Vec<ShardId> {
-        let (assignments, guests) = (self.allocator.assignments(), &self.tenancy.guests);
-        let own = assignments
-            .tenants()
-            .get(tenant)
-            .into_iter()
-            .flat_map(|own| assignments.serving(own));
+        let (own, guests) = (
+            self.allocator.serving(tenant).into_iter(),
+            &self.tenancy.guests,
+        );
         let of_hosts = guests
             .gateways_of(tenant)
             .filter(|_| guests.are_counted_separately)

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use api::wake::{Wake, WakeAction, Workload};
 use api::{BackendKey, GatewayKey, TenantId};
-use api_pool::{PoolSize, Sizing};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::usage::UNDIVIDED_BUDGET;
 use operator_index::{Index, ServiceKey};
+use operator_placement::Assignments;
 use operator_scaling::ShardReports;
 
 use crate::plan::Plan;
@@ -23,42 +23,24 @@ const QUIC_DRAIN_SECS_MAX: u32 = 600;
 const WAKE_SECS_MAX: u32 = 60;
 
 impl Planner {
-    /// Sets the settings of the pool. They take effect with the next [`Planner::plan_pool`].
-    pub fn set_sizing(&mut self, sizing: Sizing) {
-        // Without a committed pool, the first Gateways must not wait for shards to report.
-        if self.pool_size().is_none() {
-            self.allocator
-                .resize(sizing.shards, sizing.shards_per_gateway as usize);
-        }
-        self.versions.set_rollout(sizing.rollout);
-        self.tenancy.sizing = Some(sizing);
-    }
-
-    /// The settings of the pool, once they are known.
-    pub fn sizing(&self) -> Option<&Sizing> {
-        self.tenancy.sizing.as_ref()
-    }
-
-    /// The size that the pool must have; `None` before it was planned for the first time.
-    pub fn pool_size(&self) -> Option<&PoolSize> {
-        Some(self.tenancy.scaler.size()).filter(|size| size.shards > 0)
-    }
-
     /// Takes the reports of one second. Call [`Planner::plan_pool`] next. Cost: O(tenants + size of the reports).
     pub fn observe(&mut self, now: Duration, reports: &ShardReports) {
-        self.allocator.assignments_mut().gateway_tenant_of_guest =
-            self.gateway_tenants_of_guests(reports);
-        let tenancy = &mut self.tenancy;
-        if let Some(sizing) = &tenancy.sizing {
-            let is_moving = self.moves.counts() != (0, 0);
-            tenancy.scaler.observe(
-                now,
-                sizing,
-                reports,
-                self.allocator.assignments_mut(),
-                is_moving,
-            );
+        let hosts = self.gateway_tenants_of_guests(reports);
+        for (number, pool) in &mut self.pools.open {
+            let is_moving = self.moves.is_moving_in(*number, &self.allocator);
+            let assignments = self.allocator.pool_mut(*number);
+            let own = hosts
+                .iter()
+                .filter(|((shard, _), _)| shard.pool() == *number);
+            assignments.gateway_tenant_of_guest = own
+                .map(|(guest, host)| (guest.clone(), host.clone()))
+                .collect();
+            if let Some(sizing) = &pool.sizing {
+                pool.scaler
+                    .observe(now, sizing, reports, assignments, is_moving);
+            }
         }
+        let tenancy = &mut self.tenancy;
         let mut busiest: Vec<&(GatewayKey, u32)> = reports
             .values()
             .flat_map(|report| &report.gateways)
@@ -114,22 +96,24 @@ impl Planner {
         }
     }
 
-    /// Computes the size of the pool and the shards of tenants. The next plan contains them.
+    /// Computes the size of each pool and the shards of tenants. The next plan contains them.
     pub fn resize_pool(&mut self, now: Duration, reports: &ShardReports) {
-        if let Some(sizing) = &self.tenancy.sizing {
-            self.tenancy
-                .scaler
-                .apply(now, sizing, reports, self.allocator.assignments_mut());
+        for (number, pool) in &mut self.pools.open {
+            if let Some(sizing) = &pool.sizing {
+                pool.scaler
+                    .apply(now, sizing, reports, self.allocator.pool_mut(*number));
+            }
         }
     }
 
-    /// Plans the size of the pool, the shards of tenants, and the shares of their budgets. Gateways follow with [`Planner::next_moves`].
+    /// Plans the size of each pool, the shards of tenants, and the shares of their budgets. Gateways follow with [`Planner::next_moves`].
     pub fn plan_pool(
         &mut self,
         committed: &RoutingSnapshot,
         now: Duration,
         reports: &ShardReports,
     ) -> Plan {
+        self.read_pools();
         self.resize_pool(now, reports);
         let mut demands: BTreeMap<TenantId, Demands> = BTreeMap::new();
         for (shard, report) in reports {
@@ -198,11 +182,12 @@ impl Planner {
                     .is_empty();
                 Some((key, wake_of(self.versions.index(), key)?, has_endpoint))
             });
-        let is_complete = self
-            .allocator
-            .assignments()
-            .usable()
-            .iter()
+        let running = self
+            .pools()
+            .filter(|(_, pool)| pool.size().is_none_or(|size| size.shards > 0));
+        let is_complete = running
+            .filter_map(|(number, _)| self.allocator.pool(number))
+            .flat_map(Assignments::usable)
             .all(|shard| reports.contains_key(shard));
         self.tenancy
             .sleepers

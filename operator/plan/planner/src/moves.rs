@@ -14,21 +14,17 @@ impl Planner {
     /// Continues the committed moves.
     pub(crate) fn restart_moves(&mut self, at: Revision) {
         self.moves.clear();
-        if self.tenancy.sizing.is_some() {
+        if self.sizing().is_some() {
             self.moves.restart(&self.allocator, at);
         }
     }
 
-    /// Sets the time that load balancers need to add or remove a target, if the pool states one.
-    pub fn set_load_balancer_delay(&mut self, delay: Option<Duration>) {
-        let leave_after = delay.unwrap_or(api_pool::LOAD_BALANCER_DELAY);
-        self.moves.set_delays(leave_after, delay);
-    }
-
-    /// Sets the zones of shards, for later assignments.
+    /// Sets the zones of shards.
     pub fn set_zones(&mut self, zones: &BTreeMap<ShardId, String>) {
         for (shard, zone) in zones {
-            self.allocator.assignments_mut().set_zone(*shard, zone);
+            if self.pool(shard.pool()).is_some() {
+                self.allocator.pool_mut(shard.pool()).set_zone(*shard, zone);
+            }
         }
     }
 
@@ -53,7 +49,7 @@ impl Planner {
         committed: &RoutingSnapshot,
         now: Duration,
     ) -> Option<(Plan, Vec<MoveStep>)> {
-        if self.tenancy.sizing.is_some() && self.allocator.take_needs_moves() {
+        if self.sizing().is_some() && self.allocator.take_needs_moves() {
             self.moves.plan(&self.allocator);
         }
         let steps = self.moves.due(&mut self.allocator, now);

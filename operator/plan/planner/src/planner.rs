@@ -11,7 +11,7 @@ use api_snapshot::policy_facts::GatewaySecret;
 use api_snapshot::{Fact, FactKey, FactsDelta, GatewayEntryKey, RoutingSnapshot};
 use operator_index::Index;
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
-use operator_translate::{Changes, Translation};
+use operator_translate::{Changes, GatewayChange, Translation};
 use operator_versions::{
     KeptFacts, Step, Translated, Update, Versions, committed_gateway, committed_listener,
 };
@@ -20,6 +20,7 @@ use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
 use crate::plan::{Change, Plan};
+use crate::pools::Pools;
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
@@ -28,7 +29,7 @@ const MOVES_MAX: usize = 50;
 /// How Gateways are placed.
 #[derive(Debug)]
 pub struct Settings {
-    /// Shards in the pool, until [`Planner::set_sizing`] reports another number.
+    /// Shards in the main pool, until [`Planner::set_sizing`] reports another number.
     pub shards: u32,
     /// Shards that serve each Gateway.
     pub shards_per_gateway: usize,
@@ -47,6 +48,7 @@ pub struct Planner {
     pub(crate) gc: FactGc,
     pub(crate) moves: Moves,
     pub(crate) port_releases: PortReleases,
+    pub(crate) pools: Pools,
     pub(crate) tenancy: Tenancy,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
@@ -84,10 +86,10 @@ impl Planner {
             port_releases: PortReleases::new(),
             adopted: BTreeSet::new(),
             secret_seed: None,
-            tenancy: Tenancy {
-                sizing: (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
-                ..Tenancy::default()
-            },
+            pools: Pools::new(
+                (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
+            ),
+            tenancy: Tenancy::default(),
         }
     }
 
@@ -186,9 +188,7 @@ impl Planner {
         }
         for (gateway, change) in changes.gateways.iter().filter(|(_, c)| !c.removed) {
             let had_excluded = !self.excluded.of(gateway).is_empty();
-            let changes_listeners = change.ops.iter().any(|(key, _)| {
-                !matches!(key, GatewayEntryKey::Rule(..) | GatewayEntryKey::Policy(..))
-            });
+            let changes_listeners = changes_listeners(change);
             if change
                 .ops
                 .iter()
@@ -228,6 +228,17 @@ impl Planner {
                         before.filter(|key| self.versions.translation().certificate(key).is_none());
                     plan.unreferenced.extend(unused.map(FactKey::Certificate));
                 }
+            }
+        }
+        // The class of a Gateway can name another pool without a change of its entries.
+        for gateway in &changes.translated_gateways {
+            if let Some(current) = self.allocator.pool_of(gateway)
+                && self
+                    .wanted_pool(gateway)
+                    .is_some_and(|wanted| wanted != current)
+                && !changes.gateways.get(gateway).is_some_and(changes_listeners)
+            {
+                self.place(committed, gateway, &mut plan);
             }
         }
         for (key, backend) in &changes.backends {
@@ -312,10 +323,12 @@ impl Planner {
             true => Vec::new(),
             false => self.versions.kept_listeners(committed, gateway),
         };
+        let pool = self.wanted_pool(gateway);
         let request = delta::placement_request(
             self.versions.index(),
             self.versions.translation(),
             gateway,
+            pool,
             &kept,
         );
         let placed = self.allocator.plan(gateway, &request);
@@ -436,7 +449,7 @@ impl Planner {
             FactKey::TrustBundle(key) => self.versions.translation().refers_to_trust_bundle(key),
             FactKey::PolicyData(key) => self.versions.translation().refers_to_policy_data(key),
             FactKey::GatewaySecret(gateway) => self.needs_secret(gateway),
-            FactKey::Tenant(tenant) => self.allocator.assignments().tenants().contains_key(tenant),
+            FactKey::Tenant(tenant) => self.allocator.has_tenant(tenant),
             FactKey::Guest(gateway, namespace) => {
                 self.tenancy.guests.are_counted_separately
                     && self
@@ -546,6 +559,7 @@ impl Planner {
             committed_gateway(committed, gateway)
                 .or_else(|| adopted.contains(gateway).then(translated))
         });
+        self.restore_pools(committed);
         self.restore_tenancy(committed);
         self.versions.restore(committed);
         self.gc = FactGc::default();
@@ -562,4 +576,10 @@ impl Planner {
         self.adopted.clear();
         self.excluded = ExcludedPorts::default();
     }
+}
+
+/// Whether a change concerns the Gateway itself or a listener, and so its placement.
+fn changes_listeners(change: &GatewayChange) -> bool {
+    let mut keys = change.ops.iter().map(|(key, _)| key);
+    keys.any(|key| !matches!(key, GatewayEntryKey::Rule(..) | GatewayEntryKey::Policy(..)))
 }

@@ -66,8 +66,13 @@ impl Planner {
             Some(Fact::Peers(Peers(peers))) => BTreeMap::from_iter(peers),
             _ => BTreeMap::new(),
         };
-        let shards = self.pool_size().map_or(u32::MAX, |size| size.shards);
-        peers.retain(|shard, _| shard.0 < shards);
+        peers.retain(|shard, _| {
+            let pool = self.pool(shard.pool());
+            pool.is_some_and(|pool| {
+                pool.size()
+                    .is_none_or(|size| shard.position() < size.shards)
+            })
+        });
         peers.extend(
             reports
                 .iter()

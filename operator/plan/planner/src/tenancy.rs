@@ -1,12 +1,11 @@
-//! The planner's state about tenants and the load of the pool.
+//! The planner's state about tenants and their load.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::TenantId;
-use api_pool::Sizing;
-use operator_scaling::{PoolScaler, Sleepers};
+use operator_scaling::Sleepers;
 use operator_slo::{Ledger, RecentRequests, RecentResponses, Report};
 
 /// The demand of a tenant on each shard, in thousandths of its budget.
@@ -14,9 +13,8 @@ pub(crate) type Demands = BTreeMap<api::ShardId, u32>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Tenancy {
-    /// `None` until the ShardPool is read. Until then, no Gateway moves.
-    pub(crate) sizing: Option<Sizing>,
-    pub(crate) scaler: PoolScaler,
+    /// Tenants whose facts still list the shards of a pool that is gone.
+    pub(crate) left_closed_pools: std::collections::BTreeSet<TenantId>,
     pub(crate) sleepers: Sleepers,
     pub(crate) ledger: Ledger,
     pub(crate) usage: operator_slo::usage::UsageLedger,

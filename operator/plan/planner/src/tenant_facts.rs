@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::tenancy::TenantFact;
 use api_snapshot::{Fact, FactKey, RoutingSnapshot};
-use operator_scaling::{PoolScaler, Sleepers, budget_shares};
+use operator_placement::Assignments;
+use operator_scaling::{Sleepers, budget_shares};
 use operator_slo::usage::UsageLedger;
 use operator_translate::TenantSettings;
 
@@ -73,7 +74,8 @@ impl Planner {
             .iter()
             .for_each(|delta| guests.follow(delta, &mut attachments));
         if concerns_all {
-            changed.extend(self.allocator.assignments().tenants().keys().cloned());
+            let pools = self.allocator.pools();
+            changed.extend(pools.flat_map(|(_, pool)| pool.tenants().keys().cloned()));
             attachments.extend(guests.attachments().cloned());
         } else {
             attachments.extend(
@@ -87,15 +89,22 @@ impl Planner {
             .filter(|tenant| !self.versions.keeps_tenant(tenant))
         {
             let tier = TenantSettings::of(self.versions.index(), tenant).tier();
-            self.allocator.assignments_mut().set_tier(tenant, tier);
+            for pool in self.allocator.pools_mut() {
+                pool.set_tier(tenant, tier);
+            }
         }
         let gained = self.assign_guests(committed, attachments, plan);
-        changed.append(&mut self.allocator.assignments_mut().take_changed());
+        changed.extend(
+            self.allocator
+                .pools_mut()
+                .flat_map(Assignments::take_changed),
+        );
+        changed.append(&mut self.tenancy.left_closed_pools);
         changed.extend(demands.keys().chain(gained.keys()).cloned());
         for tenant in changed {
             let fact = self.tenant_fact(committed, &tenant, demands.get(&tenant));
             let key = FactKey::Tenant(tenant.clone());
-            if self.allocator.assignments().tenants().contains_key(&tenant) {
+            if self.allocator.has_tenant(&tenant) {
                 plan.put(committed, &key, &Fact::Tenant(Box::new(fact.clone())));
             } else if committed_fact(committed, &key).is_some() {
                 plan.unreferenced.insert(key);
@@ -109,10 +118,7 @@ impl Planner {
             );
         }
         // In the same revision, because the shards of tenants are only valid together with the usable shards.
-        if self.pool_size().is_some() {
-            let pool = self.tenancy.scaler.fact(self.allocator.assignments());
-            plan.put(committed, &FactKey::Pool, &Fact::Pool(pool));
-        }
+        self.put_pools(committed, plan);
     }
 
     fn tenant_fact(
@@ -121,7 +127,10 @@ impl Planner {
         tenant: &TenantId,
         demands: Option<&Demands>,
     ) -> TenantFact {
-        let assignment = self.allocator.assignments().tenants().get(tenant);
+        let assignments = self
+            .allocator
+            .pools()
+            .filter_map(|(_, pool)| pool.tenants().get(tenant));
         let before = match committed_fact(committed, &FactKey::Tenant(tenant.clone())) {
             Some(Fact::Tenant(fact)) => Some(*fact),
             _ => self.committed_guest_limits(committed, tenant),
@@ -153,28 +162,29 @@ impl Planner {
             weight,
             budget,
             shares: serving.into_iter().zip(shares).collect(),
-            tier: assignment.map(|own| own.tier).unwrap_or_default(),
+            tier: assignments
+                .clone()
+                .next()
+                .map(|own| own.tier)
+                .unwrap_or_default(),
             latency_ms,
-            shards: assignment.map(|own| own.shards.clone()).unwrap_or_default(),
+            shards: assignments
+                .flat_map(|own| own.shards.iter().copied())
+                .collect(),
         }
     }
 
-    /// Takes over the size of the pool.
+    /// Takes over the usage, the error budgets and the guests of tenants.
     pub(crate) fn restore_tenancy(&mut self, committed: &RoutingSnapshot) {
         self.restore_error_budgets(committed);
         let tenancy = &mut self.tenancy;
-        tenancy.scaler = match committed_fact(committed, &FactKey::Pool) {
-            Some(Fact::Pool(pool)) => PoolScaler::restored(&pool),
-            _ => PoolScaler::default(),
-        };
         tenancy.guests = Guests::restored(committed);
         tenancy.usage = UsageLedger::restored(committed.facts().iter());
         tenancy.sleepers = Sleepers::default();
         tenancy.demands = self
             .allocator
-            .assignments()
-            .tenants()
-            .keys()
+            .pools()
+            .flat_map(|(_, pool)| pool.tenants().keys())
             .map(|tenant| (tenant.clone(), Demands::new()))
             .collect();
         (tenancy.settings_changed, tenancy.owners_changed) = (true, true);

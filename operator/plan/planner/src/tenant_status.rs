@@ -122,8 +122,8 @@ impl Planner {
         }
         let id = TenantId::Tenant(name.to_owned());
         let settings = TenantSettings::of(self.versions.index(), &id);
-        let assignments = self.allocator.assignments();
-        let assignment = assignments.tenants().get(&id);
+        let mut pools = self.allocator.pools();
+        let assignment = pools.find_map(|(_, pool)| pool.tenants().get(&id));
         let radius = radii.get(&id).copied().unwrap_or_default();
         let namespaces = self.versions.index().selected_namespaces(name);
         let budget = self.tenancy.error_budgets.tenants.get(&id);
@@ -280,20 +280,22 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
     }
 
     fn lacks_shards(&self, tenant: &TenantId) -> Option<Failure> {
-        let assignments = self.allocator.assignments();
-        assignments
-            .tenants()
-            .get(tenant)
-            .filter(|of| of.tier != of.requested_tier)?;
-        let (needed, usable) = (
-            assignments.dedicated_needed() + assignments.common_min(),
-            assignments.usable().len(),
-        );
-        let message = format!(
-            "the tier Dedicated needs a pool of {needed} shards, but {usable} are usable, so the tier Shuffle applies; raise spec.shards or \
-             spec.autoscaling.maxShards of the ShardPool"
-        );
-        Some((Reason::NoResources, message))
+        self.allocator.pools().find_map(|(number, pool)| {
+            let assignment = pool.tenants().get(tenant)?;
+            let name = || self.pool_name(number);
+            if assignment.tier == assignment.requested_tier {
+                let shortage = assignment.shortage?;
+                let message = format!("{shortage} (pool {})", name());
+                return Some((Reason::NoResources, message));
+            }
+            let (needed, usable) = (pool.dedicated_needed() + pool.common_min(), pool.usable().len());
+            let message = format!(
+                "the tier Dedicated needs a pool of {needed} shards, but {usable} are usable, so the tier Shuffle applies; raise spec.shards or \
+                 spec.autoscaling.maxShards of the ShardPool {}",
+                name()
+            );
+            Some((Reason::NoResources, message))
+        })
     }
 
     fn exceeds_quota(&self, tenant: &TenantId) -> Option<Failure> {

@@ -2,7 +2,7 @@
 //!
 //! | direction | condition | new size |
 //! |---|---|---|
-//! | out | the mean load of 3 s is a third above the target | that for the target; at least twice the size if the CPU is used up; at most four times the size, or 4 more |
+//! | out | the mean load of 3 s is a third above the target | that for the target; at least twice the size if the CPU or the connections are used up; at most four times the size, or 4 more |
 //! | in | no mean of 15 s within the window needs this size, and the window has passed since the last scale-out | that for the highest mean; at least half the size |
 //!
 //! It cannot flap: after a scale-in, the load must grow a third above all values of the window.
@@ -18,7 +18,7 @@ const FAST_SAMPLES: usize = 3;
 const SLOW_SAMPLES: usize = 15;
 /// The pool grows at this multiple of the target.
 pub(crate) const SCALE_OUT_FACTOR: f64 = 4.0 / 3.0;
-/// Above this use of the CPU, clients wait, and the demand is unknown.
+/// Above this use, clients wait, and the demand is unknown.
 const USED_UP: f64 = 0.95;
 
 /// The load of one second. The unit is the capacity of one shard.
@@ -26,8 +26,8 @@ const USED_UP: f64 = 0.95;
 pub(crate) struct Sample {
     /// What the shards use and what they refuse.
     pub(crate) demand: f64,
-    /// CPU that they use.
-    pub(crate) cpu: f64,
+    /// What they use, without what they refuse. Memory is never used up.
+    pub(crate) used: f64,
     /// Whether no Gateway moves. For a missing report, the caller uses [`Autoscaler::hold`].
     pub(crate) is_settled: bool,
 }
@@ -60,7 +60,7 @@ impl Autoscaler {
         let fast = self.mean(FAST_SAMPLES);
         if self.recent.len() >= FAST_SAMPLES && fast > SCALE_OUT_FACTOR * target * f64::from(size) {
             (self.held_since, self.knows_load) = (now, true);
-            let least = if sample.cpu > USED_UP * f64::from(size) {
+            let least = if sample.used > USED_UP * f64::from(size) {
                 2 * size
             } else {
                 size

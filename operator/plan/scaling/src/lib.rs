@@ -1,7 +1,7 @@
 //! Decides what follows from the load that shards report. [pure]
 //!
 //! ```text
-//!                 .--> PoolScaler --> size of the pool, usable shards, shards of busy tenants
+//!                 .--> PoolScaler --> for each pool: its size, its usable shards, the shards of busy tenants, repairs
 //!   ShardReports -+--> budget_shares --> the part of a tenant's budget on each shard
 //!                 '--> Sleepers --> workloads to scale from and to zero
 //! ```
@@ -14,7 +14,9 @@
 //! It deliberately does not know: Kubernetes, Raft, how Gateways move.
 
 mod autoscaler;
+mod demand;
 mod presence;
+mod relief;
 mod scaler;
 mod shares;
 mod sleepers;
@@ -27,7 +29,8 @@ use std::time::Duration;
 use api::ShardId;
 use api_snapshot::usage::ShardUsage;
 
-pub use scaler::PoolScaler;
+pub use demand::Demand;
+pub use scaler::{PoolScaler, Repairs};
 pub use shares::budget_shares;
 pub use sleepers::Sleepers;
 

@@ -1,26 +1,50 @@
 //! The size of the pool, and its usable shards.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
-use api::ShardId;
+use api::{PoolNumber, ShardId};
 use api_pool::{PoolSize, Sizing};
 use api_snapshot::tenancy::PoolFact;
-use api_snapshot::usage::ShardUsage;
-use operator_placement::Assignments;
+use operator_placement::{Assignments, Limit};
 
 use crate::ShardReports;
 use crate::autoscaler::{Autoscaler, Sample};
+use crate::demand::{self, Demand, ShardLoad};
 use crate::presence::Presence;
-use crate::widening::Widening;
+use crate::relief::Relief;
+use crate::widening::{self, Observation, Widening};
 
 /// Longest time for which a drain waits for a new shard. It includes the start of a new node.
 const REPLACEMENT_TIME_MAX: Duration = Duration::from_secs(300);
+/// Tenants that move to other zones or nodes in one round: this number, or a fiftieth of all.
+const SPREAD_MOVES_MIN: usize = 10;
+const SPREAD_DIVISOR: usize = 50;
 
-/// Adapts the pool to its settings and its load. Each leader starts a new one.
+/// The tenants that a scaler has moved by itself.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Repairs {
+    /// To other zones or nodes.
+    pub spread: u64,
+    /// Away from saturated shards.
+    pub load: u64,
+}
+
+/// Adapts one pool to its settings and its load. Each leader starts a new one. It reads only the
+/// reports of its own shards.
 #[derive(Debug, Default)]
 pub struct PoolScaler {
+    number: PoolNumber,
     size: PoolSize,
+    /// Whether `size` was committed or computed.
+    has_size: bool,
+    /// The mean demand on the common shards.
+    utilization: Demand,
+    repairs: Repairs,
+    relief: Relief,
+    /// Since when the pool has had no Gateway.
+    idle_since: Option<Duration>,
     /// Number of common shards that the load needs; `None` before the first sample, and without autoscaling.
     needed: Option<u32>,
     /// The load that caused `needed`.
@@ -34,22 +58,46 @@ pub struct PoolScaler {
 }
 
 impl PoolScaler {
+    /// Creates the scaler of a pool without a committed state.
+    pub fn new(number: PoolNumber) -> Self {
+        Self {
+            number,
+            ..Self::default()
+        }
+    }
+
     /// Continues from the committed state.
-    pub fn restored(committed: &PoolFact) -> Self {
+    pub fn restored(number: PoolNumber, committed: &PoolFact) -> Self {
         let size = PoolSize {
             shards: committed.size,
             ..PoolSize::default()
         };
         Self {
             size,
+            has_size: true,
             rebalance: committed.rebalance,
-            ..Self::default()
+            ..Self::new(number)
         }
     }
 
     /// The size that the pool must have.
     pub fn size(&self) -> &PoolSize {
         &self.size
+    }
+
+    /// Whether [`PoolScaler::size`] is known yet.
+    pub fn has_size(&self) -> bool {
+        self.has_size
+    }
+
+    /// The mean demand on the common shards in the last second.
+    pub fn utilization(&self) -> Demand {
+        self.utilization
+    }
+
+    /// The tenants that this scaler has moved by itself.
+    pub fn repairs(&self) -> Repairs {
+        self.repairs
     }
 
     /// What the next leader needs.
@@ -71,34 +119,21 @@ impl PoolScaler {
         assignments: &mut Assignments,
         is_moving: bool,
     ) {
-        self.widening.observe(now, sizing, reports, assignments);
-        let common: Vec<&ShardUsage> = assignments
-            .common()
-            .filter_map(|shard| Some(&**reports.get(&shard)?))
-            .collect();
-        let sum =
-            |part: fn(&ShardUsage) -> f64| common.iter().map(|report| part(report)).sum::<f64>();
-        let percent = |load: f64| (100.0 * load / common.len().max(1) as f64).round() as u32;
-        let cpu = sum(cpu_within_budgets);
-        let cpu_demand = cpu + sum(|report| report.part_of_capacity(report.refused_cpu_millis));
-        self.size.load_percent = percent(cpu_demand);
+        if self.has_size && self.size.shards == 0 {
+            return;
+        }
+        let reports = &self.own(reports);
+        let sums = self.adapt_tenants(now, sizing, reports, assignments, is_moving);
+        let percent = |load: f64| (100.0 * load / sums.shards.max(1) as f64).round() as u32;
+        self.size.load_percent = percent(sums.demand.cpu);
+        self.utilization = sums.all.divided_by(sums.shards.max(1) as f64);
+        let (resource, demand) = sums.demand.highest();
+        assignments.set_common_for_load((demand / sizing.target()).ceil() as usize);
         if sizing.shards_max.is_none() {
             (self.needed, self.cause) = (None, None);
             self.size.is_scale_in_delayed = false;
             return;
         }
-        // Not memory: tables that are on all shards need the same on each new one.
-        let demands = [
-            ("CPU", cpu_demand),
-            (
-                "connections",
-                sum(|report| f64::from(report.connections_percent) / 100.0),
-            ),
-        ];
-        let (resource, demand) = demands
-            .into_iter()
-            .max_by(|a, b| a.1.total_cmp(&b.1))
-            .unwrap_or_default();
         // First replace the shards that have become dedicated, drained or lost.
         let dedicated = assignments.dedicated_needed();
         self.resize(sizing, dedicated as u32);
@@ -115,7 +150,7 @@ impl PoolScaler {
         }
         let sample = Sample {
             demand,
-            cpu,
+            used: sums.used_up,
             is_settled: !is_moving,
         };
         let target = sizing.target();
@@ -126,12 +161,102 @@ impl PoolScaler {
             self.cause = Some(format!(
                 "{resource} at {}% of {} shards",
                 percent(demand),
-                common.len()
+                sums.shards
             ));
         }
         self.needed = Some(needed);
         self.size.is_scale_in_delayed =
             !self.autoscaler.knows_load && self.size.shards > sizing.shards;
+    }
+
+    fn own(&self, reports: &ShardReports) -> ShardReports {
+        let own = reports.range(self.number.range());
+        own.map(|(shard, report)| (*shard, Arc::clone(report)))
+            .collect()
+    }
+
+    /// Widens and moves tenants. Returns the load of the common shards.
+    fn adapt_tenants(
+        &mut self,
+        now: Duration,
+        sizing: &Sizing,
+        reports: &ShardReports,
+        assignments: &mut Assignments,
+        is_moving: bool,
+    ) -> CommonLoad {
+        let smallest = reports
+            .values()
+            .min_by_key(|report| report.memory_bytes_max.unwrap_or(u64::MAX));
+        if let Some(report) = smallest {
+            assignments.set_capacity(report.cpu_millis_max, demand::table_bytes_max(report));
+        }
+        let is_complete = assignments
+            .usable()
+            .iter()
+            .all(|shard| reports.contains_key(shard));
+        let is_settled = is_complete && !is_moving;
+        let loads = demand::measure(reports, assignments);
+        let sums = CommonLoad::of(assignments.common().filter_map(|shard| loads.get(&shard)));
+        let size_limit = match sizing.shards_max {
+            None => Some(Limit::FixedSize),
+            Some(max) => {
+                let has_started = reports.len() >= max as usize;
+                (self.size.shards >= max && has_started).then_some(Limit::ShardsMax)
+            }
+        };
+        let observation = Observation {
+            now,
+            sizing,
+            size_limit,
+            is_complete,
+            tenants: widening::by_tenant(&loads, sizing.target()),
+        };
+        let relief = self
+            .relief
+            .observe(now, sizing.target(), &loads, assignments, is_settled);
+        for step in &relief {
+            assignments.replace_shard(step);
+        }
+        self.repairs.load += relief.len() as u64;
+        self.widening.observe(&observation, assignments);
+        if is_settled && relief.is_empty() {
+            let moves_max = SPREAD_MOVES_MIN.max(assignments.tenants().len() / SPREAD_DIVISOR);
+            self.repairs.spread += assignments.spread(moves_max).len() as u64;
+        }
+        sums
+    }
+
+    /// Takes all shards from a pool that may have none, once it has been without a Gateway for the
+    /// window of a scale-in. Returns whether the pool has none.
+    fn scale_to_zero(
+        &mut self,
+        now: Duration,
+        sizing: &Sizing,
+        assignments: &mut Assignments,
+    ) -> bool {
+        let is_idle = sizing.scales_to_zero && assignments.gateways() == 0;
+        self.idle_since = is_idle.then(|| self.idle_since.unwrap_or(now));
+        let is_due = |since| self.size.shards == 0 || now >= since + sizing.scale_in_after;
+        if !self.idle_since.is_some_and(is_due) {
+            return false;
+        }
+        *self = Self {
+            size: PoolSize {
+                reason: "no Gateways".to_owned(),
+                ..PoolSize::default()
+            },
+            has_size: true,
+            rebalance: sizing.rebalance,
+            repairs: self.repairs,
+            ..Self::new(self.number)
+        };
+        assignments.release_unused();
+        // The first Gateway must not wait for its shards to report before it is placed.
+        let first: BTreeSet<ShardId> = self.undrained(sizing, sizing.shards).collect();
+        if !first.is_empty() {
+            assignments.set_pool(first, sizing.shards_per_gateway as usize);
+        }
+        true
     }
 
     /// Computes the size, and brings the assignments to the shards that can be used now.
@@ -142,13 +267,20 @@ impl PoolScaler {
         reports: &ShardReports,
         assignments: &mut Assignments,
     ) {
+        if self.scale_to_zero(now, sizing, assignments) {
+            return;
+        }
+        let reports = &self.own(reports);
         self.resize(sizing, assignments.dedicated_needed() as u32);
         for (shard, report) in reports {
             if let Some(zone) = &report.zone {
                 assignments.set_zone(*shard, zone);
             }
+            if let Some(node) = &report.node {
+                assignments.set_node(*shard, node);
+            }
         }
-        let mut wanted: BTreeSet<ShardId> = undrained(sizing, self.size.shards).collect();
+        let mut wanted: BTreeSet<ShardId> = self.undrained(sizing, self.size.shards).collect();
         wanted.extend(self.awaiting_replacement(
             now,
             sizing,
@@ -182,8 +314,9 @@ impl PoolScaler {
         usable: &BTreeSet<ShardId>,
         reports: &ShardReports,
     ) -> Vec<ShardId> {
-        let is_drained =
-            |shard: &&ShardId| sizing.drained.contains(&shard.0) && reports.contains_key(shard);
+        let is_drained = |shard: &&ShardId| {
+            sizing.drained.contains(&shard.position()) && reports.contains_key(shard)
+        };
         let drained = Vec::from_iter(usable.iter().filter(is_drained).copied());
         let is_starting = |shard: &ShardId| {
             !usable.contains(shard)
@@ -200,7 +333,13 @@ impl PoolScaler {
 
     /// The shards of a pool of this size that are neither drained nor lost.
     fn working(&self, sizing: &Sizing, size: u32) -> impl Iterator<Item = ShardId> {
-        undrained(sizing, size).filter(|shard| !self.presence.lost.contains(shard))
+        self.undrained(sizing, size)
+            .filter(|shard| !self.presence.lost.contains(shard))
+    }
+
+    fn undrained(&self, sizing: &Sizing, size: u32) -> impl Iterator<Item = ShardId> {
+        let shards = self.number.shards(size);
+        shards.filter(|shard| !sizing.drained.contains(&shard.position()))
     }
 
     fn resize(&mut self, sizing: &Sizing, dedicated: u32) {
@@ -210,7 +349,7 @@ impl PoolScaler {
                 .working(sizing, u32::MAX)
                 .take((common + dedicated) as usize)
                 .last();
-            last.map_or(1, |shard| shard.0 + 1)
+            last.map_or(1, |shard| shard.position() + 1)
         };
         let for_placement = size_for(sizing.shards_per_gateway);
         let for_load = match sizing.shards_max {
@@ -233,7 +372,7 @@ impl PoolScaler {
         } else {
             "spec.shards"
         };
-        self.size.shards = shards;
+        (self.size.shards, self.has_size) = (shards, true);
         self.size.reason = if shards == sizing.shards {
             "spec.shards"
         } else {
@@ -256,24 +395,41 @@ impl PoolScaler {
     }
 }
 
-/// The CPU of a shard without that for requests above a budget. Otherwise, any client could enlarge the pool with a flood.
-fn cpu_within_budgets(report: &ShardUsage) -> f64 {
-    let limited = report
-        .tenants
-        .iter()
-        .filter(|tenant| tenant.limited_by.is_some());
-    let wasted = limited.map(|tenant| {
-        let refused_part =
-            f64::from(tenant.refused_per_sec) / f64::from(tenant.requests_per_sec.max(1));
-        report.part_of_capacity(tenant.cpu_millis) * refused_part.min(1.0)
-    });
-    (report.part_of_capacity(report.cpu_millis) - wasted.sum::<f64>()).max(0.0)
+/// The sums of the common shards that report.
+#[derive(Debug, Default)]
+struct CommonLoad {
+    shards: usize,
+    /// What more shards could take over, including what these shards refuse.
+    demand: Demand,
+    /// The same with all tables.
+    all: Demand,
+    /// The higher one of their CPU and of the number of shards that have run out of connections.
+    used_up: f64,
 }
 
-fn undrained(sizing: &Sizing, size: u32) -> impl Iterator<Item = ShardId> {
-    (0..size)
-        .filter(|shard| !sizing.drained.contains(shard))
-        .map(ShardId)
+impl CommonLoad {
+    fn of<'l, 'a: 'l>(loads: impl Iterator<Item = &'l ShardLoad<'a>>) -> Self {
+        let (mut sums, mut cpu, mut full) = (Self::default(), 0.0, 0.0);
+        for load in loads {
+            let refusing = if load.lacks_connections { 1.0 } else { 0.0 };
+            let demand = Demand {
+                cpu: load.cpu_within_budgets + load.refused_cpu,
+                connections: load.total.connections.max(refusing),
+                // Tables that are on all shards need the same on each new one.
+                memory: load.movable_memory,
+            };
+            sums.shards += 1;
+            sums.demand += demand;
+            sums.all += Demand {
+                memory: load.total.memory,
+                ..demand
+            };
+            cpu += load.cpu_within_budgets;
+            full += refusing;
+        }
+        sums.used_up = f64::max(cpu, full);
+        sums
+    }
 }
 
 #[cfg(test)]

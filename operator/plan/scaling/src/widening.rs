@@ -1,4 +1,4 @@
-//! Measures the CPU of tenants, and gives more shards to a tenant that saturates its own.
+//! Gives more shards to a tenant that saturates its own, and reports one that cannot get more.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,18 +6,26 @@ use std::time::Duration;
 use api::TenantId;
 use api_pool::Sizing;
 use api_snapshot::tenancy::Tier;
-use operator_placement::Assignments;
+use operator_placement::{Assignment, Assignments, Limit, Resource, Shortage};
 
 use crate::autoscaler::SCALE_OUT_FACTOR;
-use crate::{ShardReports, has_gap};
+use crate::demand::{Demand, PoolLoad};
+use crate::has_gap;
 
+/// The resources of which a tenant needs less on each shard if it has more shards. Each shard has
+/// all its tables.
+const DIVISIBLE: [Resource; 2] = [Resource::Cpu, Resource::Connections];
 /// Seconds for which a tenant must be hot before it gets more shards.
 const HOT_SECONDS: u32 = 3;
+/// Seconds for which a tenant must be hot before a shortage is reported, and not hot before it ends.
+const SHORTAGE_SECONDS: u32 = 8;
+/// Seconds for which a hot tenant waits for new shards before that is reported.
+const NEW_SHARDS_SECONDS: u32 = 60;
 /// A tenant is hot on a saturated shard of which it uses this part.
 const HOT_PART: f64 = 0.2;
 /// Time for clients to spread over new shards.
 const SPREAD: Duration = Duration::from_secs(20);
-/// Weights of a new sample in the average CPU. It rises within seconds, for a scale-out, and falls within minutes.
+/// Weights of a new sample in the average traffic. It rises within seconds, for a scale-out, and falls within minutes.
 const RISE: f64 = 0.3;
 const FALL: f64 = 0.01;
 
@@ -30,8 +38,9 @@ pub(crate) struct Widening {
 
 #[derive(Debug, Default)]
 struct History {
-    cpu_millis: f64,
+    traffic: f64,
     hot_seconds: u32,
+    cool_seconds: u32,
     widened_at: Option<Duration>,
     /// Since when half of its shards would have been sufficient.
     calm_since: Option<Duration>,
@@ -39,121 +48,191 @@ struct History {
 
 /// The load of a tenant in one second.
 #[derive(Debug, Default, Clone, Copy)]
-struct Current {
-    cpu_millis: f64,
-    /// Its CPU as a multiple of one shard's capacity.
-    capacity_used: f64,
-    /// The highest load of all others on one of its shards, in the same unit.
-    neighbours: f64,
-    hot_shards: usize,
+pub(crate) struct Current {
+    /// See [`Assignment::traffic`].
+    traffic: f64,
+    /// The sum of all its shards.
+    used: Demand,
+    /// The highest load of all others on one of its shards.
+    neighbours: Demand,
+    /// The number of shards on which it is hot, and the resource on the last one.
+    hot: Option<(usize, Resource)>,
+}
+
+/// What one second has shown about a pool.
+pub(crate) struct Observation<'a> {
+    pub(crate) now: Duration,
+    pub(crate) sizing: &'a Sizing,
+    /// Why the pool gets no further shard, if so.
+    pub(crate) size_limit: Option<Limit>,
+    /// Whether each usable shard has reported.
+    pub(crate) is_complete: bool,
+    pub(crate) tenants: BTreeMap<TenantId, Current>,
 }
 
 impl Widening {
-    /// Takes the reports of one second. Cost: O(tenants).
-    pub(crate) fn observe(
-        &mut self,
-        now: Duration,
-        sizing: &Sizing,
-        reports: &ShardReports,
-        assignments: &mut Assignments,
-    ) {
-        let target = sizing.target();
-        let is_certain = !has_gap(&mut self.last_call, now)
-            && assignments
-                .common()
-                .all(|shard| reports.contains_key(&shard));
-        let loads = current_loads(reports, assignments, SCALE_OUT_FACTOR * target);
+    /// Takes the load of one second. Cost: O(tenants).
+    pub(crate) fn observe(&mut self, observation: &Observation<'_>, assignments: &mut Assignments) {
+        let Observation { now, sizing, .. } = *observation;
+        let is_certain = !has_gap(&mut self.last_call, now) && observation.is_complete;
         self.tenants
             .retain(|tenant, _| assignments.tenants().contains_key(tenant));
-        let active = assignments.tenants().iter().filter(|(tenant, of)| {
-            loads.contains_key(*tenant) || of.cpu_millis > 0 || of.widened_to > 0
+        let active = assignments.tenants().iter().filter(|(tenant, assignment)| {
+            observation.tenants.contains_key(*tenant)
+                || assignment.traffic > 0
+                || assignment.widened_to > 0
+                || assignment.shortage.is_some()
         });
-        let active: Vec<_> = active
-            .map(|(tenant, of)| (tenant.clone(), of.tier, of.shards.len(), of.widened_to))
+        let active: Vec<(TenantId, Assignment)> = active
+            .map(|(tenant, assignment)| (tenant.clone(), assignment.clone()))
             .collect();
-        for (tenant, tier, shards, widened_to) in active {
-            let current = loads.get(&tenant).copied().unwrap_or_default();
+        let common = assignments.common().count();
+        for (tenant, assignment) in active {
+            let current = observation
+                .tenants
+                .get(&tenant)
+                .copied()
+                .unwrap_or_default();
             let history = self.tenants.entry(tenant.clone()).or_default();
-            let difference = current.cpu_millis - history.cpu_millis;
-            history.cpu_millis += difference * if difference > 0.0 { RISE } else { FALL };
-            assignments.set_cpu(&tenant, history.cpu_millis as u32);
+            let difference = current.traffic - history.traffic;
+            history.traffic += difference * if difference > 0.0 { RISE } else { FALL };
+            assignments.set_traffic(&tenant, history.traffic as u32);
 
+            let is_on_all = assignment.tier == Tier::Shared
+                || assignment.sharing_gateways > 0 && !assignment.has_own_addresses();
+            let shards = if is_on_all {
+                common
+            } else {
+                assignment.shards.len()
+            };
             // More shards do not help a tenant whose few connections saturate only some of them.
-            let is_hot = tier == Tier::Shuffle && 2 * current.hot_shards > shards;
-            history.hot_seconds = if is_hot { history.hot_seconds + 1 } else { 0 };
-            // On half of its shards, it must be clearly below one of the two conditions for being hot.
-            let part = current.capacity_used / shards.div_ceil(2) as f64;
-            let fits = part + current.neighbours < target || SCALE_OUT_FACTOR * part < HOT_PART;
-            let is_calm = is_certain && !is_hot && fits;
-            history.calm_since = is_calm.then(|| history.calm_since.unwrap_or(now));
-            let mut next = widened_to;
-            if history.hot_seconds >= HOT_SECONDS
-                && history.widened_at.is_none_or(|at| now >= at + SPREAD)
-            {
-                history.widened_at = Some(now);
-                next = 2 * shards;
-            } else if history
-                .calm_since
-                .take_if(|since| now >= *since + sizing.scale_in_after)
-                .is_some()
-            {
-                next = widened_to.min(shards).div_ceil(2);
+            let lacking = current
+                .hot
+                .filter(|(hot, _)| 2 * hot > shards)
+                .map(|(_, resource)| resource);
+            history.count(lacking.is_some());
+            let limit = history.limit(observation, &assignment, is_on_all, common);
+            if let Some(shortage) = history.shortage(lacking, limit) {
+                assignments.set_shortage(&tenant, shortage);
             }
-            next = next.min(sizing.shards_per_gateway_max as usize);
-            let next = if next > assignments.shards_per_gateway() {
-                next
+
+            let is_calm = is_certain
+                && lacking.is_none()
+                && current.fits(shards.div_ceil(2), sizing.target());
+            history.calm_since = is_calm.then(|| history.calm_since.unwrap_or(now));
+            let wanted = if is_on_all {
+                0
+            } else {
+                history.wanted(&assignment, sizing, now)
+            };
+            let wanted = wanted.min(sizing.shards_per_gateway_max as usize);
+            let widened_to = if wanted > assignments.shards_per_gateway() {
+                wanted
             } else {
                 0
             };
-            if next != widened_to {
-                assignments.widen(&tenant, next);
+            if widened_to != assignment.widened_to {
+                assignments.widen(&tenant, widened_to);
             }
         }
     }
 }
 
-fn current_loads(
-    reports: &ShardReports,
-    assignments: &Assignments,
-    saturation: f64,
-) -> BTreeMap<TenantId, Current> {
-    let mut loads: BTreeMap<TenantId, Current> = BTreeMap::new();
-    for (shard, report) in reports {
-        let is_saturated = report.part_of_capacity(report.cpu_millis) > saturation;
-        let mut cpu: BTreeMap<&TenantId, (u32, u32)> = BTreeMap::new();
-        for usage in &*report.tenants {
-            let host = assignments
-                .gateway_tenant_of_guest
-                .get(&(*shard, usage.tenant.clone()));
-            let is_own_shard = || {
-                assignments
-                    .tenants()
-                    .get(&usage.tenant)
-                    .is_some_and(|own| own.shards.contains(shard))
-            };
-            for tenant in host
-                .into_iter()
-                .chain((host.is_none() || is_own_shard()).then_some(&usage.tenant))
-            {
-                let (all, within_budget) = cpu.entry(tenant).or_default();
-                *all = all.saturating_add(usage.cpu_millis);
-                // A flood that its budget refuses must not reach more neighbours.
-                if usage.limited_by.is_none() {
-                    *within_budget = within_budget.saturating_add(usage.cpu_millis);
-                }
-            }
+impl History {
+    fn count(&mut self, is_hot: bool) {
+        (self.hot_seconds, self.cool_seconds) = if is_hot {
+            (self.hot_seconds.saturating_add(1), 0)
+        } else {
+            (0, self.cool_seconds.saturating_add(1))
+        };
+    }
+
+    /// The number of shards that the tenant must have from now on.
+    fn wanted(&mut self, assignment: &Assignment, sizing: &Sizing, now: Duration) -> usize {
+        let shards = assignment.shards.len();
+        let has_spread = self.widened_at.is_none_or(|at| now >= at + SPREAD);
+        if self.hot_seconds >= HOT_SECONDS && has_spread {
+            self.widened_at = Some(now);
+            return 2 * shards;
         }
-        for (tenant, (all, within_budget)) in cpu {
-            let part = report.part_of_capacity(all);
-            let load = loads.entry(tenant.clone()).or_default();
-            load.cpu_millis += f64::from(all);
-            load.capacity_used += part;
-            load.neighbours = load
-                .neighbours
-                .max(report.part_of_capacity(report.cpu_millis) - part);
-            load.hot_shards +=
-                usize::from(is_saturated && report.part_of_capacity(within_budget) > HOT_PART);
+        let was_calm = self
+            .calm_since
+            .take_if(|since| now >= *since + sizing.scale_in_after);
+        if was_calm.is_some() {
+            assignment.widened_to.min(shards).div_ceil(2)
+        } else {
+            assignment.widened_to
         }
     }
-    loads
+
+    /// Why the tenant cannot get more shards, if so.
+    fn limit(
+        &self,
+        observation: &Observation<'_>,
+        assignment: &Assignment,
+        is_on_all: bool,
+        common: usize,
+    ) -> Option<Limit> {
+        let shards = assignment.shards.len();
+        if !is_on_all && shards >= observation.sizing.shards_per_gateway_max as usize {
+            return Some(Limit::ShardsPerGateway);
+        }
+        let has_all = assignment.tier == Tier::Shuffle && shards >= common;
+        let waits_for_pool = is_on_all || has_all || shards < assignment.widened_to;
+        let has_waited = (self.hot_seconds >= NEW_SHARDS_SECONDS).then_some(Limit::NewShards);
+        observation
+            .size_limit
+            .or(has_waited)
+            .filter(|_| waits_for_pool)
+    }
+
+    /// The shortage from now on; `None` if it stays as it is.
+    #[allow(clippy::option_option)] // the outer one says whether it changes
+    fn shortage(
+        &self,
+        lacking: Option<Resource>,
+        limit: Option<Limit>,
+    ) -> Option<Option<Shortage>> {
+        let has_lasted = self.hot_seconds.max(self.cool_seconds) >= SHORTAGE_SECONDS;
+        has_lasted.then(|| {
+            Some(Shortage {
+                resource: lacking?,
+                limit: limit?,
+            })
+        })
+    }
+}
+
+impl Current {
+    /// Whether the tenant would be clearly below one of the two conditions for being hot on so many shards.
+    fn fits(&self, shards: usize, target: f64) -> bool {
+        let part = self.used.divided_by(shards.max(1) as f64);
+        DIVISIBLE.into_iter().all(|resource| {
+            part[resource] + self.neighbours[resource] < target
+                || SCALE_OUT_FACTOR * part[resource] < HOT_PART
+        })
+    }
+}
+
+/// Sums the load of each tenant.
+pub(crate) fn by_tenant(loads: &PoolLoad<'_>, target: f64) -> BTreeMap<TenantId, Current> {
+    let saturation = Demand::saturation(target);
+    let mut tenants: BTreeMap<TenantId, Current> = BTreeMap::new();
+    for shard in loads.values() {
+        for (tenant, load) in &shard.tenants {
+            let current = tenants.entry((*tenant).clone()).or_default();
+            current.traffic +=
+                load.all.cpu.max(load.all.connections) * f64::from(shard.cpu_millis_max);
+            current.used += load.all;
+            current.neighbours = current.neighbours.zip(shard.total - load.all, f64::max);
+            let lacking = DIVISIBLE.into_iter().find(|resource| {
+                shard.total[*resource] > saturation[*resource]
+                    && load.within_budget[*resource] > HOT_PART
+            });
+            if let Some(resource) = lacking {
+                current.hot = Some((current.hot.map_or(1, |(shards, _)| shards + 1), resource));
+            }
+        }
+    }
+    tenants
 }

@@ -13,7 +13,7 @@ use operator_index::{Index, Parent};
 use operator_objects::Unread;
 use operator_objects::spec::Object;
 use operator_translate::status::gateway_object;
-use operator_translate::{ANY_HOST, AdmittedListeners, NameHolder, QuotaObject};
+use operator_translate::{ANY_HOST, AdmittedListeners, NameHolder, QuotaObject, ServedAs};
 
 use crate::kept::committed_gateway;
 use crate::specs::committed_version;
@@ -31,6 +31,7 @@ impl Versions {
         }
         let translation = &mut self.translation;
         translation.restore_quotas(&self.index, taken.objects, taken.hosts);
+        translation.restore_served(taken.served);
         translation.restore_hostnames(taken.hostnames);
         translation.restore_name_holders(taken.holders);
         translation.restore_reservations(taken.reservations);
@@ -68,6 +69,7 @@ struct Taken {
     /// The Gateways of Ingresses, with their tenants.
     hosts: BTreeMap<GatewayKey, TenantId>,
     hostnames: BTreeMap<(GatewayKey, ListenerOwner), BTreeSet<String>>,
+    served: BTreeMap<GatewayKey, ServedAs>,
     holders: BTreeMap<String, NameHolder>,
     reservations: BTreeMap<String, Reservation>,
 }
@@ -81,6 +83,10 @@ impl Taken {
         chain: &GatewayChain,
     ) {
         let spec = committed_gateway(committed, gateway);
+        let served = spec
+            .as_ref()
+            .map(|spec| (gateway.clone(), ServedAs::of(spec, None)));
+        self.served.extend(served);
         self.objects
             .entry(QuotaObject::Gateway(gateway.clone()))
             .or_default();

@@ -32,6 +32,8 @@ pub struct Versions {
     pub(crate) kept_hostnames: KeptHostnames,
     /// That of the pool, for the tenants without one.
     pub(crate) rollout: RolloutMode,
+    /// The tenants with a Gateway in an additional pool that stages its changes.
+    pub(crate) staged_tenants: std::collections::BTreeSet<api::TenantId>,
     changed_tenants: BTreeSet<String>,
     moved_namespaces: BTreeSet<String>,
 }
@@ -47,7 +49,7 @@ impl Versions {
     /// It has no objects.
     pub fn new(settings: operator_translate::Settings) -> Self {
         Self {
-            index: Index::new(),
+            index: Index::with_main_pool(settings.pool.clone()),
             ingresses: Served::default(),
             translation: Translation::with(settings),
             is_translated: false,
@@ -57,6 +59,7 @@ impl Versions {
             last_good: LastGood::default(),
             kept_hostnames: KeptHostnames::default(),
             rollout: RolloutMode::Direct,
+            staged_tenants: Default::default(),
             changed_tenants: Default::default(),
             moved_namespaces: Default::default(),
         }

@@ -30,9 +30,7 @@ const FILE_LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 /// [`IdentityError::File`] if a file cannot be written.
 pub fn open(folder: &Path, shards: u32) -> Result<Authority, IdentityError> {
     fs::create_dir_all(folder).map_err(file_error("create", folder))?;
-    let path = folder.join(".lock");
-    let lock = File::create(&path).map_err(file_error("create", &path))?;
-    lock.lock().map_err(file_error("lock", &path))?;
+    let _lock = lock(folder)?;
     let authority = match read_ca(folder) {
         Ok(authority) => authority,
         // A crash between the two writes leaves a key that does not match. Nothing can use that CA.
@@ -42,10 +40,39 @@ pub fn open(folder: &Path, shards: u32) -> Result<Authority, IdentityError> {
             authority
         }
     };
-    for shard in (0..shards).map(ShardId) {
+    write_certificates(folder, &authority, (0..shards).map(ShardId))?;
+    Ok(authority)
+}
+
+/// Gives these shards current certificates in a folder that [`open`] has prepared.
+///
+/// # Errors
+/// [`IdentityError::File`] if a file cannot be written.
+pub fn issue(
+    folder: &Path,
+    authority: &Authority,
+    shards: impl Iterator<Item = ShardId>,
+) -> Result<(), IdentityError> {
+    let _lock = lock(folder)?;
+    write_certificates(folder, authority, shards)
+}
+
+fn lock(folder: &Path) -> Result<File, IdentityError> {
+    let path = folder.join(".lock");
+    let lock = File::create(&path).map_err(file_error("create", &path))?;
+    lock.lock().map_err(file_error("lock", &path))?;
+    Ok(lock)
+}
+
+fn write_certificates(
+    folder: &Path,
+    authority: &Authority,
+    shards: impl Iterator<Item = ShardId>,
+) -> Result<(), IdentityError> {
+    for shard in shards {
         let pem = folder.join(format!("{shard}.pem"));
         let key = folder.join(format!("{shard}.key"));
-        if !is_current(&authority, &pem, &key) {
+        if !is_current(authority, &pem, &key) {
             let now = SystemTime::now();
             let valid = now - FILE_LIFETIME..now + FILE_LIFETIME;
             let issued = authority.issue_for(Identity::Shard(shard), valid)?;
@@ -53,7 +80,7 @@ pub fn open(folder: &Path, shards: u32) -> Result<Authority, IdentityError> {
             write_private(&pem, &issued.cert.pem())?;
         }
     }
-    Ok(authority)
+    Ok(())
 }
 
 /// Reads a CA that [`write_ca`] wrote.

@@ -1,6 +1,6 @@
 //! Service account tokens, and the shards that they belong to.
 
-use api::ShardId;
+use api::{PoolNumber, ShardId};
 
 /// The subject of a service account token.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,21 +38,31 @@ pub trait TokenReviewer: Send + Sync + 'static {
 pub struct ShardPods {
     /// User name of their service account: `system:serviceaccount:NAMESPACE:NAME`.
     pub account: String,
-    /// Name of the pool: pod `POOL-shard-N` is shard N.
+    /// Name of the main pool: pod `POOL-shard-N` is shard N.
     pub pool: String,
 }
 
 impl ShardPods {
     /// Returns the shard that `owner` is. The pod decides, because all shards have the same service account.
-    pub fn shard(&self, owner: &TokenOwner) -> Option<ShardId> {
+    ///
+    /// `number_of` returns the number of an additional pool. A pod cannot be a shard of another pool than that in its name.
+    pub fn shard(
+        &self,
+        owner: &TokenOwner,
+        number_of: impl Fn(&str) -> Option<PoolNumber>,
+    ) -> Option<ShardId> {
         if owner.account != self.account {
             return None;
         }
-        let rest = owner.pod.as_deref()?.strip_prefix(self.pool.as_str())?;
-        let digits = rest.strip_prefix("-shard-")?;
-        let ordinal: u32 = digits.parse().ok()?;
+        let (pool, digits) = owner.pod.as_deref()?.rsplit_once("-shard-")?;
+        let number = if pool == self.pool {
+            PoolNumber::MAIN
+        } else {
+            number_of(pool)?
+        };
+        let shard = ShardId(digits.parse().ok()?);
         // A StatefulSet writes ordinals without a sign and without leading zeros.
-        (ordinal.to_string() == digits).then_some(ShardId(ordinal))
+        (shard.0.to_string() == digits && shard.pool() == number).then_some(shard)
     }
 }
 
@@ -72,11 +82,21 @@ mod tests {
                 account: account.into(),
                 pod: pod.map(str::to_owned),
             };
-            assert_eq!(pods.shard(&owner), expected.map(ShardId), "{owner:?}");
+            let number_of = |pool: &str| (pool == "internal").then_some(PoolNumber(2));
+            assert_eq!(
+                pods.shard(&owner, number_of),
+                expected.map(ShardId),
+                "{owner:?}"
+            );
         };
         check(account, Some("default-shard-0"), Some(0));
         check(account, Some("default-shard-12"), Some(12));
+        check(account, Some("internal-shard-2001"), Some(2001));
         for pod in [
+            "default-shard-2001",
+            "internal-shard-1",
+            "internal-shard-1001",
+            "other-shard-2001",
             "default-shard-",
             "default-shard-+1",
             "default-shard-01",

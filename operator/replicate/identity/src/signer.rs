@@ -1,10 +1,10 @@
 //! The gRPC service that signs certificates for shards.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use api::{ShardId, TokenBucket};
+use api::{PoolNumber, ShardId, TokenBucket};
 use api_telemetry::metrics::{Sink, Source};
 use api_telemetry::{Chain, names};
 use api_wire::identity::certificates_server::{Certificates, CertificatesServer};
@@ -35,6 +35,8 @@ struct Inner {
     authority: Arc<Authority>,
     reviewer: Arc<dyn TokenReviewer>,
     pods: ShardPods,
+    /// Without it, only the shards of the main pool get certificates.
+    pool_numbers: OnceLock<PoolNumbers>,
     reviews: Semaphore,
     /// Limits requests with a token. Each of them is a request to the API server.
     token_limit: Mutex<TokenBucket>,
@@ -66,12 +68,22 @@ impl Signer {
             authority,
             reviewer,
             pods,
+            pool_numbers: OnceLock::new(),
             reviews: Semaphore::new(REVIEWS_MAX),
             token_limit: Mutex::new(TokenBucket::new(20.0, 200.0, Duration::ZERO)),
             renewal_limit: Mutex::new(TokenBucket::new(100.0, 1000.0, Duration::ZERO)),
             started: Instant::now(),
             counts: Counts::default(),
         }))
+    }
+
+    /// Lets the shards of additional pools get certificates. `number_of` returns the committed number
+    /// of such a pool. Only the first call has an effect.
+    pub fn set_pool_numbers(
+        &self,
+        number_of: impl Fn(&str) -> Option<PoolNumber> + Send + Sync + 'static,
+    ) {
+        let _ = self.0.pool_numbers.set(Box::new(number_of));
     }
 
     /// The gRPC service. Serve it on the connections of [`incoming`](crate::incoming).
@@ -116,6 +128,8 @@ impl Certificates for Signer {
         }
     }
 }
+
+type PoolNumbers = Box<dyn Fn(&str) -> Option<PoolNumber> + Send + Sync>;
 
 /// How a shard proved its identity.
 enum Proof {
@@ -196,13 +210,14 @@ impl Inner {
                 ReviewError::Rejected(_) => SignError::Denied(error.to_string()),
                 ReviewError::Unavailable(_) => SignError::Review(error),
             })?;
-        if self.pods.shard(&owner) == Some(shard) {
+        let number_of = |pool: &str| self.pool_numbers.get()?(pool);
+        if self.pods.shard(&owner, number_of) == Some(shard) {
             return Ok(Proof::Token);
         }
         let pod = owner.pod.as_deref().unwrap_or("no pod");
         Err(SignError::Denied(format!(
-            "the token belongs to {pod} with service account {}, not to {shard} of pool {}",
-            owner.account, self.pods.pool
+            "the token belongs to {pod} with service account {}, not to {shard}",
+            owner.account
         )))
     }
 

@@ -283,7 +283,6 @@ impl ClusterState {
             &target.gateway.namespace,
             &service_name(&target.gateway.name),
         );
-        let pod = api_pool::shard_name(&self.pool.name, target.shard.0);
         let lists_target = |slice: &EndpointSlice| {
             let mut pods = slice
                 .endpoints
@@ -294,7 +293,7 @@ impl ClusterState {
                 .iter()
                 .flatten()
                 .any(|of| of.port == Some(target.port.into()))
-                && pods.any(|name| *name == pod)
+                && pods.any(|name| self.shards.named(name) == Some(target.shard))
         };
         if !self.is_listed(&service) || self.slices_of(&service).any(lists_target) {
             PortExposure::InSlice

@@ -27,8 +27,14 @@ const SHARDWAY: &str = MANAGED_BY_LABEL.1;
 ///
 /// - Label on: Service and EndpointSlices of a Gateway; StatefulSet, pods and headless Service of the shards
 /// - Set by: Shardway
-/// - Value: the name of the ShardPool
+/// - Value: the name of the ShardPool; on the objects of a Gateway always that of the main one
 pub(crate) const POOL: &str = "shardway.dev/pool";
+/// Names the installation of an additional pool. Use the label to select the pods of all additional pools.
+///
+/// - Label on: StatefulSet, pods and headless Service of an additional pool
+/// - Set by: Shardway
+/// - Value: the name of the main ShardPool
+pub(crate) const MAIN_POOL: &str = "shardway.dev/main-pool";
 /// Tells apart installations whose pools have the same name.
 ///
 /// - Label on: Service and EndpointSlices of a Gateway

@@ -60,7 +60,7 @@ pub use pool::{OwnWrites, PodSettings, PoolController, PoolSpec};
 pub use port_list::PortList;
 pub use routability::service_type;
 pub use service_controller::ServiceController;
-pub use shards::PoolPods;
+pub use shards::ShardPods;
 pub use workloads::WorkloadScaler;
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Runs the shards of this installation, as its ShardPool describes them.
 
+mod additional;
 mod controller;
 mod events;
 mod gates;

@@ -20,7 +20,7 @@ use crate::cluster_state::Served;
 use crate::desired::{Departure, Desired, DesiredService};
 use crate::metrics::Metrics;
 use crate::observed::ObservedService;
-use crate::shards::PoolPods;
+use crate::shards::ShardPods;
 use crate::tasks::Tasks;
 use actor::Actor;
 
@@ -32,7 +32,7 @@ const OBSERVED_MAX: usize = 256;
 /// A handle of the controller, which stops when the handle is dropped. Its methods return at once.
 pub struct ServiceController {
     inbox: Arc<Inbox>,
-    pods: watch::Receiver<Option<PoolPods>>,
+    pods: watch::Receiver<Option<ShardPods>>,
     metrics: Arc<Metrics>,
     _tasks: Tasks,
 }
@@ -109,7 +109,7 @@ impl ServiceController {
     }
 
     /// The pods of the shards; `None` until they are listed.
-    pub fn pods(&self) -> watch::Receiver<Option<PoolPods>> {
+    pub fn pods(&self) -> watch::Receiver<Option<ShardPods>> {
         self.pods.clone()
     }
 

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use api::{PoolKey, ShardId};
+use api::{Name, PoolKey, PoolNumber, ShardId};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::runtime::watcher::Event;
 
+use crate::labels::{MAIN_POOL, POOL};
 use crate::store::ObjectStore;
 
 /// Shows the operator which pods an update must still replace.
@@ -97,9 +98,9 @@ pub(crate) struct StaleSlices {
     pub(crate) missing_shards: BTreeSet<ShardId>,
 }
 
-/// The pods of the shards, and what the objects of the Gateways mean for the pool.
+/// The pods of one pool, and what the objects of the Gateways mean for it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PoolPods {
+pub(crate) struct PoolPods {
     /// The membership is only known for a pod with a closed gate.
     pub(crate) pods: BTreeMap<ShardId, (ShardPod, SliceMembership)>,
     pub(crate) stale: Option<StaleSlices>,
@@ -109,27 +110,70 @@ pub struct PoolPods {
     pub(crate) failures: Vec<String>,
 }
 
-impl PoolPods {
+/// The pods of all pools.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ShardPods {
+    pub(crate) pods: BTreeMap<ShardId, (ShardPod, SliceMembership)>,
+    pub(crate) stale: BTreeMap<PoolNumber, StaleSlices>,
+    pub(crate) has_tried_all_slices: bool,
+    /// The messages of the failed writes that no Gateway reports. The main pool reports them.
+    pub(crate) failures: Vec<String>,
+}
+
+impl ShardPods {
     /// The zones of the shards' nodes.
     pub fn zones(&self) -> BTreeMap<ShardId, String> {
         let pods = self.pods.iter();
         let zones = pods.filter_map(|(shard, (pod, _))| Some((*shard, pod.zone.clone()?)));
         zones.collect()
     }
+
+    /// The highest shard of each additional pool that has pods.
+    pub fn additional_pools(&self) -> BTreeMap<Name, ShardId> {
+        let pods = self.pods.range(PoolNumber::MAIN.range().end..);
+        let named =
+            pods.filter_map(|(shard, (pod, _))| Some((split_name(&pod.name)?.0.into(), *shard)));
+        named.collect()
+    }
+
+    pub(crate) fn of_pool(&self, pool: PoolNumber) -> PoolPods {
+        let pods = self.pods.range(pool.range());
+        let failures = self.failures.iter().filter(|_| pool == PoolNumber::MAIN);
+        PoolPods {
+            pods: pods.map(|(shard, pod)| (*shard, pod.clone())).collect(),
+            stale: self.stale.get(&pool).cloned(),
+            has_tried_all_slices: self.has_tried_all_slices,
+            failures: failures.cloned().collect(),
+        }
+    }
 }
 
-pub(crate) fn shard_named(pool: &str, name: &str) -> Option<ShardId> {
-    let number = name.strip_prefix(&format!("{}-", api_pool::shards_name(pool)))?;
+/// Returns the pool and the shard in the name of a pod.
+fn split_name(name: &str) -> Option<(&str, ShardId)> {
+    let (pool, number) = name.rsplit_once("-shard-")?;
     let shard = number.parse().ok()?;
     // A StatefulSet does not write leading zeros, as in `01`.
-    (name == api_pool::shard_name(pool, shard)).then_some(ShardId(shard))
+    (name == api_pool::shard_name(pool, shard)).then_some((pool, ShardId(shard)))
+}
+
+/// Returns the shard whose pod has this name, in an installation with this main pool.
+pub(crate) fn shard_named(main_pool: &str, name: &str) -> Option<ShardId> {
+    let (pool, shard) = split_name(name)?;
+    ((pool == main_pool) == (shard.pool() == PoolNumber::MAIN)).then_some(shard)
 }
 
 impl ShardPod {
-    /// Reads a pod of the pool. Returns `None` if its name is not the name of a shard.
+    /// Reads a pod. Returns `None` unless it is a shard of the installation with this main pool.
     pub(crate) fn of(pool: &str, pod: &Pod) -> Option<Self> {
         let name = pod.metadata.name.as_deref()?;
         let shard = shard_named(pool, name)?;
+        let label = |name| pod.labels().get(name).map(String::as_str);
+        let is_additional = shard.pool() != PoolNumber::MAIN;
+        let is_of_other_pool =
+            label(POOL).is_some_and(|own| Some(own) != split_name(name).map(|(pool, _)| pool));
+        if is_of_other_pool || is_additional && label(MAIN_POOL) != Some(pool) {
+            return None;
+        }
         let status = pod.status.as_ref();
         let condition = |type_: &str| {
             let mut conditions = status?.conditions.iter().flatten();
@@ -185,7 +229,7 @@ impl ShardPod {
     }
 }
 
-/// All shards of the pool, with the zones of their nodes.
+/// The shards of all pools, with the zones of their nodes.
 pub(crate) struct Shards {
     pool: String,
     pods: ObjectStore<Pod>,
@@ -291,6 +335,17 @@ mod tests {
             },
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn a_pod_of_an_additional_pool_needs_the_label_of_its_installation() {
+        let mut pod = pod("internal-shard-2001");
+        for (main_pool, expected) in [("other", None), ("default", Some(ShardId(2001)))] {
+            pod.labels_mut().insert(MAIN_POOL.into(), main_pool.into());
+            assert_eq!(ShardPod::of("default", &pod).map(|pod| pod.shard), expected);
+        }
+        pod.metadata.name = Some("default-shard-2001".into());
+        assert_eq!(ShardPod::of("default", &pod), None);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use crate::tasks::Tasks;
 pub(crate) struct Watches<'a, E> {
     pub(crate) api_server: &'a ApiServer,
     /// What the objects belong to, for the names of the watches.
-    pub(crate) owner: &'static str,
+    pub(crate) owner: &'a str,
     pub(crate) events: mpsc::Sender<E>,
     pub(crate) caught_up: fn(CaughtUp) -> E,
     pub(crate) tasks: &'a mut Tasks,

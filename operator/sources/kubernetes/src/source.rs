@@ -50,7 +50,7 @@ const KIND_TIMEOUT: Duration = if cfg!(test) {
 pub struct Settings {
     /// Namespaces to watch; empty for all.
     pub namespaces: Vec<String>,
-    /// The ShardPool of this installation.
+    /// The main pool of this installation. All ShardPools in its namespace are watched.
     pub pool: Option<PoolKey>,
     /// Whether Ingresses and their classes are watched.
     pub serves_ingresses: bool,
@@ -127,14 +127,14 @@ impl KubeSource {
             source.watch(Kind::CustomResourceDefinition, None, Some(name));
         }
         if let Some(pool) = &settings.pool {
-            let (namespace, name) = (pool.namespace.to_string(), pool.name.to_string());
+            let namespace = pool.namespace.to_string();
             // The policies for GatewayClasses and Tenants.
             if !settings.namespaces.is_empty() && !settings.namespaces.contains(&namespace) {
                 for kind in Kind::INHERITED_POLICIES {
                     source.watch(kind, Some(namespace.clone()), None);
                 }
             }
-            source.watch(Kind::ShardPool, Some(namespace), Some(name));
+            source.watch(Kind::ShardPool, Some(namespace), None);
         }
         source
     }

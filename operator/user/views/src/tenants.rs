@@ -31,7 +31,7 @@ impl Inspector {
     /// [`Busy`].
     pub fn tenants(
         &self,
-        assignments: &Assignments,
+        pools: &[&Assignments],
         query: &ListQuery,
     ) -> Result<Page<TenantRow>, Busy> {
         let (declared, budgets) = self.inspect(|objects| {
@@ -46,9 +46,9 @@ impl Inspector {
                 objects.planner.error_budgets(),
             )
         })?;
-        let placed = assignments
-            .tenants()
+        let placed = pools
             .iter()
+            .flat_map(|pool| pool.tenants())
             .filter(|(_, of)| of.gateways > 0);
         let ids = BTreeSet::from_iter(placed.map(|(id, _)| id).chain(declared.keys()));
         let search = Search::new(query.q.as_deref());
@@ -68,7 +68,7 @@ impl Inspector {
         };
         let mut selected = Vec::from_iter(selected.map(|id| (remaining(id), id)));
         selected.sort_by(|a, b| a.0.total_cmp(&b.0));
-        let radii = assignments.blast_radii();
+        let radii = operator_placement::sum_blast_radii(pools.iter().copied());
         let ids = Vec::from_iter(selected.into_iter().map(|(_, id)| id.clone()));
         let rates = self.sort_values(query, &ids, rates)?;
         let page = query.sorted_page(rates.into_iter().zip(&ids).collect(), |_, a, b| {
@@ -86,7 +86,7 @@ impl Inspector {
 }
 
 fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantRow {
-    let (index, assignments) = (objects.index(), objects.planner.allocator().assignments());
+    let (index, allocator) = (objects.index(), objects.planner.allocator());
     let (namespaces, status) = match id {
         TenantId::Namespace(name) => (vec![name], None),
         TenantId::Tenant(name) => (
@@ -98,7 +98,10 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
             objects.statuses.get(&Kind::Tenant.object("", name)),
         ),
     };
-    let (settings, assignment) = (TenantSettings::of(index, id), assignments.tenants().get(id));
+    let settings = TenantSettings::of(index, id);
+    let assignment = allocator
+        .pools()
+        .find_map(|(_, pool)| pool.tenants().get(id));
     let quotas = objects
         .translation()
         .used(id)
@@ -114,9 +117,7 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
         .iter()
         .flat_map(own_conditions)
         .filter(|of| of["status"] == "False");
-    let shards = assignment
-        .map(|of| assignments.serving(of))
-        .unwrap_or_default();
+    let shards = allocator.serving(id);
     TenantRow {
         id: id.to_string(),
         namespaces: namespaces

@@ -39,16 +39,20 @@ impl Index {
         // The parameters of a Gateway override those of the pool.
         let with_parameters = self.links.gateways_by_config_map.values();
         dirty.gateways.extend(with_parameters.cloned());
+        // Members of a shared address depend on the pool of their front.
+        let [was_usable, is_usable] =
+            [&old, &new].map(|pool| pool.as_ref().map(|pool| !pool.is_terminating));
         for (name, class) in &self.classes {
             let refers_to_it = class.parameters_ref.as_ref().is_some_and(|of| {
                 of.name == key.name && of.namespace.as_deref() == Some(key.namespace.as_str())
             });
             if refers_to_it {
                 dirty.classes.insert(name.clone());
-                if old.is_some() != new.is_some() {
-                    let gateways = self.links.gateways_by_class.of(name);
-                    dirty.gateways.extend(gateways.cloned());
-                }
+            }
+            if was_usable != is_usable && (refers_to_it || class.front().is_some()) {
+                dirty.classes.insert(name.clone());
+                let gateways = self.links.gateways_by_class.of(name);
+                dirty.gateways.extend(gateways.cloned());
             }
         }
     }

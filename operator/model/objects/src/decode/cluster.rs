@@ -18,7 +18,12 @@ const CHANNEL: &str = "gateway.networking.k8s.io/channel";
 
 pub(super) fn pool(object: &Value, meta: Meta) -> Result<Object, Problem> {
     let spec = object.get("spec").cloned().unwrap_or_default();
-    Ok(Object::ShardPool(ShardPool { meta, spec }))
+    let is_terminating = !object["metadata"]["deletionTimestamp"].is_null();
+    Ok(Object::ShardPool(ShardPool {
+        meta,
+        spec,
+        is_terminating,
+    }))
 }
 
 pub(super) fn rollback(object: &Value, meta: Meta) -> Result<Object, Problem> {

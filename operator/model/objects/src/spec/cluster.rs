@@ -23,6 +23,8 @@ pub struct ShardPool {
     pub meta: Meta,
     /// `spec`, not decoded: an invalid pool must still get a status.
     pub spec: Value,
+    /// Whether its deletion waits for a finalizer.
+    pub is_terminating: bool,
 }
 
 impl ShardPool {

@@ -165,6 +165,7 @@ impl Object {
             Self::Rollback(_) => Level::HISTORY,
             Self::Secret(secret) if secret.revocation_lists().is_some() => Level::REVOCATION,
             Self::ConfigMap(map) if map.revocation_lists().is_some() => Level::REVOCATION,
+            Self::Tenant(tenant) if tenant.spec.gateway_classes.is_some() => Level::POOLS,
             Self::Tenant(tenant)
                 if tenant.spec.other_hostnames == Some(api_pool::OtherHostnames::FirstUse) =>
             {

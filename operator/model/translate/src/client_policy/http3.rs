@@ -26,10 +26,16 @@ pub(super) struct Http3Ports {
 }
 
 impl Http3Ports {
-    pub(super) fn new(view: &Index, settings: &Settings, has_guests: bool) -> Self {
+    pub(super) fn new(
+        view: &Index,
+        settings: &Settings,
+        gateway: &operator_objects::spec::Gateway,
+        has_guests: bool,
+    ) -> Self {
         Self {
             delay_secs: match &settings.pool {
-                Some(pool) => view.pool(pool).and_then(|pool| pool.http3_delay_secs()),
+                Some(_) => crate::pool::pool_object(view, gateway, settings)
+                    .and_then(|pool| pool.http3_delay_secs()),
                 None => Some(DELAY_WITHOUT_CLUSTER_SECS),
             },
             has_guests,

@@ -27,7 +27,6 @@ pub(super) fn accepted(
     gateway: &Gateway,
     own: &OwnListeners,
     attached_listener_sets: u32,
-    has_default_parameters: bool,
 ) -> Condition {
     let generation = gateway.meta.generation;
     let is_accepted = |listener: &ListenerStatus| is_true(&listener.conditions, types::ACCEPTED);
@@ -42,12 +41,6 @@ pub(super) fn accepted(
     if !gateway.unsupported.is_empty() {
         message.push_str("; not supported yet and ignored: ");
         message.push_str(&gateway.unsupported.join(", "));
-    }
-    if has_default_parameters {
-        message.push_str(&format!(
-            "; the parameters of GatewayClass {} are invalid, so defaults are used",
-            gateway.class_name
-        ));
     }
     Condition::yes(types::ACCEPTED, Reason::Accepted, message, generation)
 }

@@ -54,6 +54,17 @@ impl RouteBudgets {
 }
 
 impl Translation {
+    /// Returns the size of the routes of each namespace that has some, bytes.
+    pub fn route_bytes(&self) -> impl Iterator<Item = (&str, usize)> {
+        let sizes = self.budgets.bytes.iter();
+        sizes.map(|(namespace, bytes)| {
+            (
+                namespace.as_str(),
+                self.settings.namespace_bytes_max.min(*bytes),
+            )
+        })
+    }
+
     /// Refuses the youngest routes of a namespace that exceeds [`Settings::namespace_bytes_max`](crate::Settings), and serves
     /// refused routes that fit again.
     ///

@@ -11,6 +11,7 @@ use super::listener_sets::ListenerSets;
 use super::policy_entries::GatewayPolicies;
 use super::{TranslatedGateway, Translation, Update};
 use crate::gateway::{GatewayOutput, ListenerGroup, translate_gateway};
+use crate::pool::ServedAs;
 use crate::quarantine::guarded;
 use crate::quota::QuotaObject;
 use crate::siblings::{Rank, Siblings};
@@ -84,6 +85,15 @@ impl Translation {
         let is_admitted = self
             .quotas
             .refresh(view, &QuotaObject::Gateway(key.clone()));
+        let served = match &self.committed_gateways {
+            Some(committed) => committed.get(key).cloned(),
+            None => self.gateways.get(key).and_then(|old| {
+                Some(ServedAs::of(
+                    old.output.spec.as_ref()?,
+                    old.output.class.clone(),
+                ))
+            }),
+        };
         let mut cache = std::mem::take(&mut self.cache);
         let none = ListenerSets::default();
         let sets = self
@@ -96,6 +106,7 @@ impl Translation {
             self.maybe_panic(&gateway_object(key));
             translate_gateway(
                 self.parent_context(view, key, is_admitted),
+                served.as_ref().filter(|_| is_admitted),
                 sets.accepted,
                 &mut cache,
                 siblings,

@@ -55,6 +55,16 @@ impl Translation {
         self.outdated_routes.extend(routes);
     }
 
+    /// Sets how the committed Gateways are served. Translate all Gateways next.
+    pub fn restore_served(&mut self, committed: BTreeMap<GatewayKey, crate::ServedAs>) {
+        self.committed_gateways = Some(committed);
+    }
+
+    /// The pool of a Gateway; `None` if it must stay where it is.
+    pub fn pool(&self, key: &GatewayKey) -> Option<&api::PoolName> {
+        self.gateways.get(key)?.output.pool.as_ref()
+    }
+
     /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.
     pub fn restore_hostnames(
         &mut self,

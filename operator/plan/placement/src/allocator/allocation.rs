@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::{GatewayKey, PortKey, ShardId, TenantId};
+use api::{GatewayKey, PoolNumber, PortKey, ShardId, TenantId};
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::Sharing;
 
@@ -12,6 +12,8 @@ use api_snapshot::tenancy::Sharing;
 pub(super) struct Allocation {
     /// The tenant for which it counts; `None` after its release.
     pub(super) tenant: Option<TenantId>,
+    /// The pool for which it counts. During a move, its shards can still be in another one.
+    pub(super) pool: PoolNumber,
     /// Its tenant before the release.
     pub(super) former_tenant: Option<TenantId>,
     /// Its role at a shared address.

@@ -6,8 +6,8 @@ use api::{GatewayKey, PortKey, ShardId};
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::{Sharing, Tier};
 
+use super::Allocator;
 use super::allocation::Allocation;
-use super::{Allocator, Request};
 use crate::rendezvous::by_weight;
 
 /// The first step of a move.
@@ -21,33 +21,11 @@ pub struct MovePlan {
 }
 
 impl Allocator {
-    /// Sets the size of the pool and the number of shards for each Gateway. This applies to new Gateways; existing ones stay
-    /// on their shards until they are moved.
-    pub fn resize(&mut self, pool: u32, shards_per_gateway: usize) {
-        self.assignments
-            .set_pool((0..pool.max(1)).map(ShardId).collect(), shards_per_gateway);
-    }
-
     /// Whether Gateways may have become misplaced since the last call.
     pub fn take_needs_moves(&mut self) -> bool {
-        self.assignments.take_needs_moves() | std::mem::take(&mut self.needs_moves)
-    }
-
-    /// Counts a Gateway for its tenant.
-    pub(super) fn set_tenant(&mut self, allocation: &mut Allocation, request: &Request) {
-        if allocation.tenant.as_ref() != Some(&request.tenant)
-            || allocation.sharing != request.sharing
-        {
-            self.assignments
-                .add_gateway(&request.tenant, request.sharing.is_some());
-            if let Some(before) = allocation.tenant.replace(request.tenant.clone()) {
-                self.assignments
-                    .remove_gateway(&before, allocation.sharing.is_some());
-            }
-            allocation.sharing.clone_from(&request.sharing);
-            self.needs_moves |= !allocation.shards.is_empty();
-        }
-        self.assignments.set_tier(&request.tenant, request.tier);
+        let own = std::mem::take(&mut self.needs_moves);
+        self.pools_mut()
+            .fold(own, |any, pool| pool.take_needs_moves() | any)
     }
 
     /// Whether a Gateway is a member of a shared address.
@@ -139,16 +117,19 @@ impl Allocator {
     /// Selects the shards that must serve a Gateway: those of its tenant. Another common shard replaces one on which a target port of the
     /// Gateway is in use. If no shard remains, [`Allocator::start_move`] changes the target ports.
     pub(super) fn select_shards(&self, allocation: &Allocation) -> Vec<ShardId> {
+        let Some(pool) = self.pool(allocation.pool) else {
+            return allocation.shards.clone();
+        };
         if allocation.sharing.is_some() {
             let front = allocation.front().and_then(|front| self.unreleased(front));
             return front.map_or_else(
-                || self.assignments.common().collect(),
+                || pool.common().collect(),
                 |front| shards_of_member(front, allocation),
             );
         }
         let tenant = allocation.tenant.as_ref();
         let Some((tenant, assigned)) =
-            tenant.and_then(|tenant| self.assignments.tenants().get_key_value(tenant))
+            tenant.and_then(|tenant| pool.tenants().get_key_value(tenant))
         else {
             return allocation.shards.clone();
         };
@@ -170,8 +151,7 @@ impl Allocator {
         }
         let others = by_weight(
             tenant,
-            self.assignments
-                .common()
+            pool.common()
                 .filter(|shard| !assigned.shards.contains(shard)),
         );
         let candidates = assigned.shards.iter().copied().chain(others);

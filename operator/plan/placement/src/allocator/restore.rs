@@ -1,10 +1,10 @@
 //! Reads the allocations from the committed facts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api::{GatewayKey, TenantId};
+use api::{GatewayKey, PoolNumber, ShardId, TenantId};
 use api_snapshot::config::GatewaySpec;
-use api_snapshot::tenancy::{TenantFact, Tier};
+use api_snapshot::tenancy::{PoolFact, TenantFact, Tier};
 use api_snapshot::{EntrySet, Fact, FactKey, decode};
 
 use super::Allocator;
@@ -19,10 +19,11 @@ impl Allocator {
         facts: &EntrySet,
         spec_of: impl Fn(&GatewayKey) -> Option<GatewaySpec>,
     ) {
-        let mut assignments = Assignments::new(
-            self.assignments.usable().clone(),
-            self.assignments.shards_per_gateway(),
+        let mut main_pool = Assignments::new(
+            self.main_pool.usable().clone(),
+            self.main_pool.shards_per_gateway(),
         );
+        let (mut additional_pools, mut dedicated) = (BTreeMap::new(), BTreeSet::new());
         let mut all: BTreeMap<GatewayKey, Allocation> = BTreeMap::new();
         let mut retired_ports = super::RetiredPorts::default();
         let mut tenants: Vec<(TenantId, Box<TenantFact>)> = Vec::new();
@@ -33,7 +34,8 @@ impl Allocator {
                 | FactKey::Binding(..)
                 | FactKey::Tenant(_)
                 | FactKey::RetiredPort(..)
-                | FactKey::Pool),
+                | FactKey::Pool
+                | FactKey::AdditionalPool(_)),
             ) = decode("fact key", key)
             else {
                 continue;
@@ -60,37 +62,47 @@ impl Allocator {
                 (FactKey::RetiredPort(port, shard), Fact::RetiredPort(owner)) => {
                     retired_ports.insert((port, shard), owner);
                 }
-                (_, Fact::Pool(pool)) => {
-                    assignments = Assignments::new(
-                        pool.usable.into_iter().collect(),
-                        pool.shards_per_gateway as usize,
-                    );
+                (_, Fact::Pool(pool)) => main_pool = without_tenants(pool),
+                (_, Fact::AdditionalPool(pool)) if !pool.state.usable.is_empty() => {
+                    dedicated.extend(pool.dedicated);
+                    additional_pools.insert(pool.number, without_tenants(pool.state));
                 }
                 _ => {}
             }
         }
         *self = Self {
             retired_ports,
-            assignments,
-            // The two sizes have no effect, because `assignments` replaces them.
+            main_pool,
+            additional_pools,
+            // The two sizes have no effect, because `main_pool` replaces them.
             ..Self::new(1, 1, self.address_mode)
         };
         for (tenant, fact) in tenants {
-            self.assignments.restore(&tenant, fact.tier, &fact.shards);
+            for shards in fact.shards.chunk_by(|a, b| a.pool() == b.pool()) {
+                let pool = shards[0].pool();
+                let tier = match fact.tier {
+                    tier if pool == PoolNumber::MAIN => tier,
+                    _ if dedicated.contains(&shards[0]) => Tier::Dedicated,
+                    Tier::Shared => Tier::Shared,
+                    Tier::Shuffle | Tier::Dedicated => Tier::Shuffle,
+                };
+                self.pool_mut(pool).restore(&tenant, tier, shards);
+            }
         }
         for (gateway, mut allocation) in all {
             let (tenant, sharing) = match spec_of(&gateway) {
                 Some(spec) => (spec.tenant, spec.sharing),
                 None => (TenantId::Namespace(gateway.namespace.to_string()), None),
             };
-            self.assignments.add_gateway(&tenant, sharing.is_some());
+            let shards = allocation.joining.iter().chain(&allocation.shards).copied();
+            let number = shards.clone().next().map(ShardId::pool).unwrap_or_default();
+            let pool = self.pool_mut(number);
+            pool.add_gateway(&tenant, sharing.is_some());
             // Earlier versions committed no facts for tenants.
-            let shards = allocation.joining.iter().chain(&allocation.shards);
-            let shards: Vec<_> = shards
-                .copied()
-                .take(self.assignments.shards_per_gateway())
-                .collect();
-            self.assignments.restore(&tenant, Tier::Shuffle, &shards);
+            let shards = shards.filter(|shard| shard.pool() == number);
+            let shards: Vec<ShardId> = shards.take(pool.shards_per_gateway()).collect();
+            pool.restore(&tenant, Tier::Shuffle, &shards);
+            allocation.pool = number;
             (allocation.tenant, allocation.sharing) = (Some(tenant), sharing);
             if let Some(address) = allocation.address {
                 self.occupancy.reserve_address(address, &gateway);
@@ -98,7 +110,13 @@ impl Allocator {
             self.occupancy.reserve(&gateway, &allocation);
             self.allocations.insert(gateway, allocation);
         }
-        self.assignments
-            .assign_all(&self.assignments.common().collect());
+        for pool in self.pools_mut() {
+            pool.assign_all(&pool.common().collect());
+        }
     }
+}
+
+fn without_tenants(pool: PoolFact) -> Assignments {
+    let usable = pool.usable.into_iter().collect();
+    Assignments::new(usable, pool.shards_per_gateway as usize)
 }

@@ -31,6 +31,7 @@ fn at(address: &str, ports: &[u16]) -> Request {
 
 fn request(address: AddressRequest, ports: &[u16]) -> Request {
     Request {
+        pool: Some(PoolNumber::MAIN),
         tenant: tenant(),
         address,
         ports: ports.iter().copied().map(PortKey::tcp).collect(),
@@ -352,7 +353,7 @@ fn a_member_does_not_wait_for_a_shard_that_its_front_no_longer_joins() {
         );
     }
     let joining = [4, 3].map(|size| {
-        allocator.resize(size, 2);
+        allocator.resize(PoolNumber::MAIN, size, 2);
         allocator.start_move(&front);
         allocator
             .start_move(&member)

@@ -29,6 +29,19 @@ pub struct BlastRadius {
     pub some_shards: usize,
 }
 
+/// The blast radius of each tenant, summed over its pools.
+pub fn sum_blast_radii<'p>(
+    pools: impl Iterator<Item = &'p Assignments>,
+) -> BTreeMap<&'p TenantId, BlastRadius> {
+    let mut sums: BTreeMap<&TenantId, BlastRadius> = BTreeMap::new();
+    for (tenant, radius) in pools.flat_map(Assignments::blast_radii) {
+        let sum = sums.entry(tenant).or_default();
+        sum.all_shards += radius.all_shards;
+        sum.some_shards += radius.some_shards;
+    }
+    sums
+}
+
 impl Assignments {
     /// Brings all common shards close to the mean load. Cost: O(tenants × shards).
     pub fn rebalance(&mut self) -> Vec<TenantMove> {
@@ -47,18 +60,17 @@ impl Assignments {
             .tenants
             .iter()
             .filter(|(_, of)| of.tier == Tier::Shuffle);
-        let movable: Vec<(TenantId, u32)> = movable
-            .map(|(id, of)| (id.clone(), of.cpu_millis))
-            .collect();
+        let movable: Vec<(TenantId, u32)> =
+            movable.map(|(id, of)| (id.clone(), of.traffic)).collect();
         let mut candidates = Vec::new();
-        for (tenant, cpu_millis) in &movable {
+        for (tenant, traffic) in &movable {
             let preferred = by_weight(tenant, self.common()).into_iter().enumerate();
             for (rank, to) in
                 preferred.filter(|(_, to)| targets.contains(to) && (self.load(*to) as f64) < mean)
             {
                 candidates.push((
                     (
-                        Reverse(cpu_millis.checked_ilog2()),
+                        Reverse(traffic.checked_ilog2()),
                         rank,
                         Reverse(weight(tenant, to)),
                     ),
@@ -73,37 +85,46 @@ impl Assignments {
             let Some(from) = self.source(tenant, to, mean) else {
                 continue;
             };
-            let shards = self.tenants[tenant].shards.iter();
-            let shards = shards.map(|shard| if *shard == from { to } else { *shard });
-            self.set_shards(tenant, Tier::Shuffle, shards.collect());
-            moves.push(TenantMove {
-                tenant: tenant.clone(),
-                from,
-                to,
-            });
+            let tenant = tenant.clone();
+            let step = TenantMove { tenant, from, to };
+            self.replace_shard(&step);
+            moves.push(step);
         }
         moves
     }
 
-    /// The fullest shard that a tenant can replace by `to`, if both shards come closer to the mean and it loses no zone.
+    /// Gives a tenant a common shard instead of one of its own.
+    pub fn replace_shard(&mut self, TenantMove { tenant, from, to }: &TenantMove) {
+        let Some(assignment) = self.tenants.get(tenant) else {
+            return;
+        };
+        let shards = assignment.shards.iter();
+        let shards = shards.map(|shard| if shard == from { *to } else { *shard });
+        let (tier, shards) = (assignment.tier, shards.collect());
+        self.set_shards(tenant, tier, shards);
+        if tier == Tier::Dedicated {
+            let common_before = self.common().collect();
+            self.dedicated.remove(from);
+            self.dedicated.insert(*to);
+            self.assign_all(&common_before);
+        }
+    }
+
+    /// The fullest shard that a tenant can replace by `to`, if both shards come closer to the mean and it loses no zone and no node.
     fn source(&self, tenant: &TenantId, to: ShardId, mean: f64) -> Option<ShardId> {
         let assignment = self.tenants.get(tenant)?;
-        let (shards, half) = (&assignment.shards, assignment.load() as f64 / 2.0);
+        let (shards, load) = (
+            &assignment.shards,
+            assignment.load(self.table_bytes_per_load),
+        );
+        let half = load as f64 / 2.0;
         if shards.contains(&to) || self.load(to) as f64 + half >= mean {
             return None;
         }
-        let keeps_zones = |from: &ShardId| {
-            let others: Vec<ShardId> = shards
-                .iter()
-                .copied()
-                .filter(|shard| shard != from)
-                .collect();
-            self.in_same_zone(to, &others) <= self.in_same_zone(*from, &others)
-        };
         let from = shards
             .iter()
             .copied()
-            .filter(keeps_zones)
+            .filter(|from| self.keeps_spread(shards, *from, to))
             .max_by_key(|shard| self.load(*shard))?;
         (self.load(from) as f64 - half >= mean).then_some(from)
     }

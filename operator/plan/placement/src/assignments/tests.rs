@@ -75,7 +75,7 @@ fn a_tenant_stays_in_two_zones() {
 fn load_moves_tenants_only_in_a_rebalance() {
     let mut pool = with_tenants(Assignments::new(first(8), 2), 400);
     for (tenant, assignment) in pool.tenants.clone() {
-        pool.set_cpu(&tenant, if assignment.shards[0].0 == 0 { 20 } else { 0 });
+        pool.set_traffic(&tenant, if assignment.shards[0].0 == 0 { 20 } else { 0 });
     }
     assert!(!pool.take_needs_moves() && fullest(&pool) > 2.0);
     assert!(pool.rebalance().len() < 150);

@@ -33,6 +33,7 @@ fn tenant(n: usize) -> TenantId {
 
 fn request(n: usize) -> Request {
     Request {
+        pool: Some(PoolNumber::MAIN),
         tenant: tenant(n),
         address: AddressRequest::Any,
         ports: [PortKey::tcp(80), PortKey::tcp(443)].into(),
@@ -125,7 +126,7 @@ fn a_move_keeps_the_target_ports() {
     let first = allocator.plan(&key(0), &request(0));
     assert_eq!(first.placement.shards, [ShardId(0)]);
     let mut moves = Moves::new(settings(true));
-    allocator.resize(2, 2);
+    allocator.resize(PoolNumber::MAIN, 2, 2);
     moves.plan(&allocator);
     let at = Duration::ZERO;
     let steps = moves.due(&mut allocator, at);
@@ -145,10 +146,13 @@ fn a_move_keeps_the_target_ports() {
     let steps = moves.due(&mut allocator, at);
     assert_eq!(steps[0].placement, Placement::new(both.to_vec(), None));
     assert_eq!(moves.counts(), (0, 0));
-    assert_eq!(allocator.highest_shard(), Some(ShardId(1)));
+    assert_eq!(
+        allocator.highest_shards().into_values().max(),
+        Some(ShardId(1))
+    );
     assert_eq!(allocator.bindings(&key(0)), Some(&first.bindings));
     // The pool shrinks again.
-    allocator.resize(1, 1);
+    allocator.resize(PoolNumber::MAIN, 1, 1);
     moves.plan(&allocator);
     let steps = moves.due(&mut allocator, at);
     assert_eq!(steps[0].placement.shards, [ShardId(0)]);
@@ -164,11 +168,17 @@ fn a_move_keeps_the_target_ports() {
         "the old endpoints"
     );
     moves.endpoints_written(&key(0), &[ShardId(0)], &allocator, SECOND * 60);
-    assert_eq!(allocator.highest_shard(), Some(ShardId(1)));
+    assert_eq!(
+        allocator.highest_shards().into_values().max(),
+        Some(ShardId(1))
+    );
     assert!(moves.due(&mut allocator, SECOND * 65).is_empty());
     let steps = moves.due(&mut allocator, SECOND * 66);
     assert_eq!(steps[0].placement, Placement::new(vec![ShardId(0)], None));
-    assert_eq!(allocator.highest_shard(), Some(ShardId(0)));
+    assert_eq!(
+        allocator.highest_shards().into_values().max(),
+        Some(ShardId(0))
+    );
     assert_eq!(allocator.bindings(&key(0)), Some(&first.bindings));
 }
 
@@ -197,7 +207,7 @@ fn shards_where_the_target_port_is_in_use_are_avoided_if_possible() {
     allocator.restore(&facts.iter().collect::<EntrySet>(), |_| None);
     assert!(allocator.misplaced().is_empty());
     // Only shard 0 remains, so the Gateway gets another target port.
-    allocator.resize(1, 1);
+    allocator.resize(PoolNumber::MAIN, 1, 1);
     assert_eq!(allocator.misplaced(), [key(1)].into());
     let planned = allocator.start_move(&key(1)).unwrap();
     assert_eq!(planned.placement.joining, [ShardId(0)]);
@@ -213,7 +223,7 @@ fn the_move_of_a_removed_gateway_continues_when_it_is_created_again() {
     let mut allocator = Allocator::new(1, 1, AddressMode::Services);
     allocator.plan(&key(0), &request(0));
     let mut moves = Moves::new(settings(false));
-    allocator.resize(2, 2);
+    allocator.resize(PoolNumber::MAIN, 2, 2);
     moves.plan(&allocator);
     let steps = moves.due(&mut allocator, SECOND);
     moves.committed(&steps, Revision(5));
@@ -256,7 +266,7 @@ proptest! {
             match action {
                 0 => {
                     (pool, k) = (shards, shards_per_gateway);
-                    allocator.resize(pool, k);
+                    allocator.resize(PoolNumber::MAIN, pool, k);
                     moves.plan(&allocator);
                 }
                 1 => {
@@ -320,7 +330,7 @@ proptest! {
         }
         for n in 0..8 {
             let placement = allocator.placement(&key(n)).unwrap();
-            let shards = allocator.assignments().tenants()[&tenant(n)].shards.clone();
+            let shards = allocator.main_pool().tenants()[&tenant(n)].shards.clone();
             prop_assert_eq!(shards.len(), k.min(pool as usize));
             prop_assert!(shards.iter().all(|shard| shard.0 < pool));
             prop_assert_eq!(placement, Placement::new(shards, None));
@@ -338,7 +348,9 @@ fn with_an_overlap_old_shards_get_traffic_until_load_balancers_have_the_new_ones
     });
     let old = allocator.plan(&key(0), &request(0)).placement.shards[0];
     let new = ShardId(1 - old.0);
-    allocator.assignments_mut().set_pool([new].into(), 1);
+    allocator
+        .pool_mut(PoolNumber::MAIN)
+        .set_pool([new].into(), 1);
     moves.plan(&allocator);
     let steps = moves.due(&mut allocator, Duration::ZERO);
     moves.committed(&steps, Revision(1));

@@ -17,7 +17,7 @@ fn simulate(demands: impl Iterator<Item = f64>) -> (Vec<u32>, usize) {
         let serving = sizes[second].min(size);
         let sample = Sample {
             demand,
-            cpu: demand.min(serving.into()),
+            used: demand.min(serving.into()),
             is_settled: serving == size,
         };
         overload = if sample.cpu < 0.95 * demand {
@@ -79,7 +79,7 @@ fn it_follows_load_curves() {
 #[test]
 fn it_follows_recorded_curves() {
     for line in include_str!("../../testdata/curves.txt").lines() {
-        let cpu: Vec<f64> = line
+        let used: Vec<f64> = line
             .split(' ')
             .filter_map(|word| word.parse().ok())
             .collect();
@@ -103,7 +103,7 @@ fn a_jump_of_the_clock_does_not_end_the_window() {
     let mut autoscaler = Autoscaler::default();
     let idle = Sample {
         demand: 0.0,
-        cpu: 0.0,
+        used: 0.0,
         is_settled: true,
     };
     let mut at = |second| autoscaler.next_size(Duration::from_secs(second), 8, idle, 0.6, WINDOW);

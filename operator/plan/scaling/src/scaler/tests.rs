@@ -29,6 +29,7 @@ impl World {
     fn new(shards: u32, shards_max: Option<u32>) -> Self {
         let mut allocator = Allocator::new(shards, 2, AddressMode::Services);
         let request = Request {
+            pool: Some(PoolNumber::MAIN),
             tenant: tenant(),
             tier: Tier::Shuffle,
             sharing: None,
@@ -52,7 +53,7 @@ impl World {
     }
 
     fn shards(&self) -> Vec<ShardId> {
-        self.allocator.assignments().tenants()[&tenant()]
+        self.allocator.main_pool().tenants()[&tenant()]
             .shards
             .clone()
     }
@@ -89,7 +90,7 @@ impl World {
             });
             let reports = reports.collect();
             self.now += Duration::from_secs(1);
-            let assignments = self.allocator.assignments_mut();
+            let assignments = self.allocator.pool_mut(PoolNumber::MAIN);
             self.scaler
                 .observe(self.now, &self.sizing, &reports, assignments, false);
             self.scaler
@@ -116,7 +117,10 @@ fn a_new_leader_keeps_the_size_for_a_whole_window() {
         (4, 2),
         "new shards get Gateways after their start"
     );
-    world.scaler = PoolScaler::restored(&world.scaler.fact(world.allocator.assignments()));
+    world.scaler = PoolScaler::restored(
+        PoolNumber::MAIN,
+        &world.scaler.fact(world.allocator.main_pool()),
+    );
     world.silent.clear();
     assert_eq!(world.run(299, 0), (4, 4));
     assert!(world.scaler.size.is_scale_in_delayed);
@@ -165,7 +169,7 @@ fn dedicated_and_drained_shards_are_replaced() {
     world.run(1, 0);
     world
         .allocator
-        .assignments_mut()
+        .pool_mut(PoolNumber::MAIN)
         .set_tier(&tenant(), Tier::Dedicated);
     assert_eq!(world.run(1000, 0).0, 4);
     world.sizing.drained.insert(0);
@@ -192,7 +196,10 @@ fn a_lost_shard_does_not_count_as_capacity() {
     world.silent = vec![0];
     for _leader in 0..2 {
         assert_eq!(world.run(1000, 0), (3, 2));
-        world.scaler = PoolScaler::restored(&world.scaler.fact(world.allocator.assignments()));
+        world.scaler = PoolScaler::restored(
+            PoolNumber::MAIN,
+            &world.scaler.fact(world.allocator.main_pool()),
+        );
     }
     world.silent.clear();
     assert_eq!(world.run(1000, 0), (2, 2));
@@ -219,12 +226,12 @@ fn shards_become_dedicated_after_their_replacements_have_started() {
     world.run(2, 0);
     world
         .allocator
-        .assignments_mut()
+        .pool_mut(PoolNumber::MAIN)
         .set_tier(&tenant(), Tier::Dedicated);
     for (silent, common) in [(vec![4, 5], 4), (vec![5], 5), (vec![], 4)] {
         world.silent = silent;
         assert_eq!(world.run(10, 0).0, 6);
-        assert_eq!(world.allocator.assignments().common().count(), common);
+        assert_eq!(world.allocator.main_pool().common().count(), common);
     }
 }
 

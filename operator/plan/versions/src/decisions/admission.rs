@@ -168,7 +168,18 @@ impl Versions {
             .take(1)
             .chain([api_pool::DEFAULT_TENANT]);
         let own = tenants.find_map(|name| self.index.tenant(name)?.spec.rollout);
-        own.unwrap_or(self.rollout) == RolloutMode::Staged
+        let is_pool_staged = || {
+            self.rollout == RolloutMode::Staged
+                || self
+                    .staged_tenants
+                    .contains(&self.index.tenant_of(namespace))
+        };
+        own.map_or_else(is_pool_staged, |own| own == RolloutMode::Staged)
+    }
+
+    /// Sets the tenants with a Gateway in an additional pool that stages its changes.
+    pub fn set_staged_tenants(&mut self, tenants: std::collections::BTreeSet<api::TenantId>) {
+        self.staged_tenants = tenants;
     }
 
     pub(super) fn live_spec(&self, key: &ObjectKey) -> Spec {

@@ -17,7 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ShardId};
+use api::{GatewayKey, PoolNumber, ShardId};
 
 use super::fence::pool_limit;
 use super::{Effect, Rollout};
@@ -52,12 +52,13 @@ impl Endpoints {
     /// Returns whether the silent shards have changed.
     fn update_silent(&mut self, live: &BTreeSet<ShardId>, now: Duration) -> bool {
         let shards = BTreeSet::from_iter(overdue(&self.heard_at, now));
-        let are_few =
-            shards.len() <= pool_limit(live.len()) || self.is_lost_zone(&shards, &(live - &shards));
-        let silent = shards
-            .iter()
-            .filter(|_| are_few)
-            .filter_map(|shard| Some((*shard, *self.heard_at.get(shard)?)));
+        let few = by_pool(&shards).into_iter().filter(|(pool, shards)| {
+            let live = in_pool(live, *pool);
+            shards.len() <= pool_limit(live.len()) || self.is_lost_zone(shards, &(&live - shards))
+        });
+        let silent = few
+            .flat_map(|(_, shards)| shards)
+            .filter_map(|shard| Some((shard, *self.heard_at.get(&shard)?)));
         let silent = BTreeMap::from_iter(silent);
         let has_changed = self.silent != silent || self.unheard != shards;
         (self.silent, self.unheard) = (silent, shards);
@@ -126,14 +127,18 @@ impl Rollout {
                 .chain(silent)
                 .chain(endpoints.stuck.keys().copied())
                 .collect();
-            let limit = pool_limit(self.live.union(&overdue).count());
-            // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
-            let without_stream = &overdue - &live;
-            let as_before = &overdue & &endpoints.withdrawable;
-            let fitting = [overdue, without_stream].into_iter().find(|shards| {
-                (1..=limit).contains(&shards.len()) || endpoints.is_lost_zone(shards, &live)
+            let withdrawable = by_pool(&overdue).into_iter().flat_map(|(pool, overdue)| {
+                let limit = pool_limit(in_pool(&self.live, pool).union(&overdue).count());
+                let live = in_pool(&live, pool);
+                // Above the limit, shards without a stream come first: a connected one may lack only a single Gateway.
+                let without_stream = &overdue - &live;
+                let as_before = &overdue & &endpoints.withdrawable;
+                let fitting = [overdue, without_stream].into_iter().find(|shards| {
+                    (1..=limit).contains(&shards.len()) || endpoints.is_lost_zone(shards, &live)
+                });
+                fitting.unwrap_or(as_before)
             });
-            endpoints.withdrawable = fitting.unwrap_or(as_before);
+            endpoints.withdrawable = withdrawable.collect();
         }
         let changed = std::mem::take(&mut endpoints.changed).into_iter();
         changed
@@ -241,6 +246,19 @@ impl Rollout {
             unreachable,
         }
     }
+}
+
+/// The limits apply to each pool by itself, so that the loss of one pool changes nothing in another.
+fn by_pool(shards: &BTreeSet<ShardId>) -> BTreeMap<PoolNumber, BTreeSet<ShardId>> {
+    let mut pools: BTreeMap<PoolNumber, BTreeSet<ShardId>> = BTreeMap::new();
+    for shard in shards {
+        pools.entry(shard.pool()).or_default().insert(*shard);
+    }
+    pools
+}
+
+fn in_pool(shards: &BTreeSet<ShardId>, pool: PoolNumber) -> BTreeSet<ShardId> {
+    shards.range(pool.range()).copied().collect()
 }
 
 fn overdue(since: &BTreeMap<ShardId, Duration>, now: Duration) -> impl Iterator<Item = ShardId> {

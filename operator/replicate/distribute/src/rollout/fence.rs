@@ -34,11 +34,16 @@ impl Rollout {
         let (answered, total) = (answered.count(), endpoints.len());
         let fenced = endpoints.intersection(&self.fenced).count();
         let missing = silent.iter().filter(|shard| endpoints.contains(shard));
-        let pool_limit = pool_limit(self.live.len());
+        let fits_pool = |shard: &ShardId| {
+            let pool = shard.pool().range();
+            let silent = silent.iter().filter(|other| pool.contains(other)).count();
+            self.fenced.range(pool.clone()).count() + silent
+                <= pool_limit(self.live.range(pool).count())
+        };
         let is_allowed = answered > 0
             && answered * 2 >= total
             && fenced + missing.count() <= total / 2
-            && self.fenced.len() + silent.len() <= pool_limit;
+            && silent.iter().all(fits_pool);
         if is_allowed {
             self.fenced.extend(silent.iter().copied());
             let report = |shard| {

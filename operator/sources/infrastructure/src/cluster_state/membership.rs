@@ -1,26 +1,26 @@
 //! What the EndpointSlices mean for the pods of the shards: whether they contain a new pod, and
 //! which pods they must not lose.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api::ShardId;
+use api::{PoolNumber, ShardId};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 
 use super::ClusterState;
 use crate::desired::Desired;
-use crate::shards::{Gate, PoolPods, ShardPod, SliceMembership, StaleSlices};
+use crate::shards::{Gate, ShardPod, ShardPods, SliceMembership, StaleSlices};
 use crate::slices::{is_ready, pod_uid};
 use crate::store::ObjectRef;
 
 impl ClusterState {
     /// `None` until the pods are listed. Cost: O(pods, the Gateways of gated pods, and Gateways
     /// with failed writes).
-    pub(crate) fn pool_pods(&mut self) -> Option<PoolPods> {
+    pub(crate) fn pool_pods(&mut self) -> Option<ShardPods> {
         self.update_takeover();
         let is_known = self.has_tried_listed_slices();
         let pods = self.shards.by_id().iter();
         let pods = pods.map(|(shard, pod)| (*shard, (pod.clone(), self.membership(pod, is_known))));
-        self.shards.is_synced().then(|| PoolPods {
+        self.shards.is_synced().then(|| ShardPods {
             pods: pods.collect(),
             stale: self.stale_slices(),
             has_tried_all_slices: self.attempts.has_tried_all_slices(),
@@ -68,9 +68,9 @@ impl ClusterState {
             && slices.all(|slice| self.reached_by(slice).is_empty())
     }
 
-    /// `None` unless a slice that cannot be written still sends connections to a shard.
-    fn stale_slices(&self) -> Option<StaleSlices> {
-        let mut stale: Option<StaleSlices> = None;
+    /// What each pool must do for the slices that cannot be written and still send connections to a shard.
+    fn stale_slices(&self) -> BTreeMap<PoolNumber, StaleSlices> {
+        let mut stale: BTreeMap<PoolNumber, StaleSlices> = BTreeMap::new();
         let services = self.attempts.stale().into_iter();
         for service in services.filter(|service| !self.attempts.is_abandoned(service)) {
             let (Some(Desired::Service(desired)), Some(_)) =
@@ -84,22 +84,29 @@ impl ClusterState {
                 if reached.is_empty() || !self.attempts.is_unwritten(service, &slice) {
                     continue;
                 }
-                let stale = stale.get_or_insert_with(|| {
-                    let problem = self.attempts.slices_problem(service);
-                    let message = problem.map(|problem| problem.message).unwrap_or_default();
-                    StaleSlices {
-                        message: format!("Gateway {}: {message}", desired.gateway),
-                        ..StaleSlices::default()
+                for shard in desired
+                    .shards
+                    .iter()
+                    .chain(&desired.leaving)
+                    .chain(&reached)
+                {
+                    let stale = stale.entry(shard.pool()).or_insert_with(|| {
+                        let problem = self.attempts.slices_problem(service);
+                        let message = problem.map(|problem| problem.message).unwrap_or_default();
+                        StaleSlices {
+                            message: format!("Gateway {}: {message}", desired.gateway),
+                            ..StaleSlices::default()
+                        }
+                    });
+                    if reached.contains(shard) {
+                        stale.serving_shards.insert(*shard);
+                        stale
+                            .sole_shards
+                            .extend((reached.len() == 1).then_some(*shard));
+                    } else {
+                        stale.missing_shards.insert(*shard);
                     }
-                });
-                let shards = desired.shards.iter().chain(&desired.leaving);
-                stale
-                    .missing_shards
-                    .extend(shards.filter(|shard| !reached.contains(shard)));
-                if reached.len() == 1 {
-                    stale.sole_shards.extend(&reached);
                 }
-                stale.serving_shards.extend(reached);
             }
         }
         stale

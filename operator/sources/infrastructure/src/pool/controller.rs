@@ -1,6 +1,6 @@
 //! The handle of the controller, and its watches.
 
-use api::{PoolKey, ShardId};
+use api::{PoolKey, PoolNumber, ShardId};
 use api_pool::{PoolSize, shards_name};
 use kube::Client;
 use kube::api::ListParams;
@@ -8,19 +8,31 @@ use operator_kubernetes::ApiServer;
 use tokio::sync::{mpsc, watch};
 
 use crate::failures::FailedWrite;
+use crate::pool::additional::Additional;
 use crate::pool::events::EventRecorder;
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
-use crate::shards::PoolPods;
+use crate::shards::ShardPods;
 use crate::tasks::Tasks;
 use crate::watch::Watches;
 
 /// Capacity of the queue of watch events. When it is full, the watches wait.
 const EVENTS_MAX: usize = 64;
 
-/// A handle of the controller, which stops when the handle is dropped. Its methods return at once.
+/// What the controllers of all pools have in common.
+#[derive(Clone)]
+struct Installation {
+    api_server: ApiServer,
+    main_pool: PoolKey,
+    settings: PodSettings,
+    replica: String,
+    pods: watch::Receiver<Option<ShardPods>>,
+}
+
+/// A handle of the controller of one pool, which stops when the handle is dropped. Its methods return at once.
 pub struct PoolController {
+    installation: Installation,
     inputs: watch::Sender<Inputs>,
     specs: watch::Receiver<Option<PoolSpec>>,
     failing: watch::Receiver<Vec<String>>,
@@ -28,7 +40,7 @@ pub struct PoolController {
 }
 
 impl PoolController {
-    /// Starts the watches. Writes nothing before [`PoolController::lead`].
+    /// Starts the watches of the main pool. Writes nothing before [`PoolController::lead`].
     ///
     /// `replica` is the name of this replica, for Kubernetes Events. `pods` is [`crate::ServiceController::pods`].
     pub fn start(
@@ -36,17 +48,49 @@ impl PoolController {
         pool: PoolKey,
         settings: PodSettings,
         replica: &str,
-        pods: watch::Receiver<Option<PoolPods>>,
+        pods: watch::Receiver<Option<ShardPods>>,
     ) -> Self {
+        let installation = Installation {
+            api_server: api_server.clone(),
+            main_pool: pool.clone(),
+            settings,
+            replica: replica.to_owned(),
+            pods,
+        };
+        Self::start_in(installation, pool, None)
+    }
+
+    /// As [`PoolController::start`], for another pool of the same installation.
+    pub fn start_additional(&self, name: &str, number: PoolNumber) -> Self {
+        let main = self.installation.main_pool.clone();
+        let pool = PoolKey::new(&main.namespace, name);
+        Self::start_in(
+            self.installation.clone(),
+            pool,
+            Some(Additional { main, number }),
+        )
+    }
+
+    fn start_in(installation: Installation, pool: PoolKey, additional: Option<Additional>) -> Self {
         let (inputs, inputs_receiver) = watch::channel(Inputs::default());
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
-        let events = start_watches(api_server, &pool, &mut tasks);
-        let recorder = EventRecorder::start(replica, &mut tasks);
-        let reconciler = Reconciler::new(pool, settings, recorder, spec, pods);
+        // The names of the main pool's watches are in the committed state.
+        let (owner, settings) = match &additional {
+            None => ("the pool".to_owned(), installation.settings.clone()),
+            Some(additional) => (
+                format!("pool {}", pool.name),
+                additional.pod_settings(installation.settings.clone()),
+            ),
+        };
+        let events = start_watches(&installation.api_server, &pool, &owner, &mut tasks);
+        let recorder = EventRecorder::start(&installation.replica, &mut tasks);
+        let pods = installation.pods.clone();
+        let reconciler = Reconciler::new(pool, additional, settings, recorder, spec, pods);
         let failing = reconciler.failing.subscribe();
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
+            installation,
             inputs,
             specs,
             failing,
@@ -74,7 +118,7 @@ impl PoolController {
 
     /// Sets the highest shard that serves a Gateway; `None` if no shard does. No shard is deleted before the first call.
     pub fn set_highest_in_use(&self, shard: Option<ShardId>) {
-        let count = shard.map_or(0, |shard| shard.0.saturating_add(1));
+        let count = shard.map_or(0, |shard| shard.position() + 1);
         self.inputs
             .send_modify(|inputs| inputs.shards_in_use = Some(count));
     }
@@ -107,12 +151,13 @@ impl PoolController {
 fn start_watches(
     api_server: &ApiServer,
     pool: &PoolKey,
+    owner: &str,
     tasks: &mut Tasks,
 ) -> mpsc::Receiver<WatchEvent> {
     let (events, receiver) = mpsc::channel(EVENTS_MAX);
     let mut watches = Watches {
         api_server,
-        owner: "the pool",
+        owner,
         events,
         caught_up: WatchEvent::CaughtUp,
         tasks,

@@ -3,8 +3,8 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use api::PoolKey;
 use api::condition::Reason;
+use api::{PoolKey, PoolNumber};
 use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -25,6 +25,7 @@ use tokio::time::Instant;
 use crate::difference::applied_hash;
 use crate::failures::FailedWrite;
 use crate::labels::POOL;
+use crate::pool::additional::{Additional, FINALIZER, has_finalizer};
 use crate::pool::events::EventRecorder;
 use crate::pool::gates::Gates;
 use crate::pool::pods;
@@ -33,7 +34,7 @@ use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, statef
 use crate::pool::status::{FAILURES_MAX, Facts, PoolSpec, WriteFacts, replicas, status, target};
 use crate::pool::update_order::{Newest, Update, UpdateOrder};
 use crate::requests::{FIELD_MANAGER, apply, with_timeout};
-use crate::shards::PoolPods;
+use crate::shards::{PoolPods, ShardPods};
 use crate::store::{ObjectRef, ObjectStore};
 use crate::tasks::sleep_until;
 
@@ -69,6 +70,8 @@ pub(super) enum WatchEvent {
 pub(super) struct Reconciler {
     recorder: EventRecorder,
     pool: PoolKey,
+    /// `None` for the main pool.
+    additional: Option<Additional>,
     settings: PodSettings,
     pools: ObjectStore<ShardPool>,
     stateful_sets: ObjectStore<StatefulSet>,
@@ -78,7 +81,7 @@ pub(super) struct Reconciler {
     pub(super) failing: watch::Sender<Vec<String>>,
     /// Earliest time of the next write of the status.
     next_status: Instant,
-    pods: watch::Receiver<Option<PoolPods>>,
+    pods: watch::Receiver<Option<ShardPods>>,
     order: UpdateOrder,
     gates: Gates,
     /// The origin of their times.
@@ -91,14 +94,17 @@ pub(super) struct Reconciler {
 impl Reconciler {
     pub(super) fn new(
         pool: PoolKey,
+        additional: Option<Additional>,
         settings: PodSettings,
         recorder: EventRecorder,
         spec: watch::Sender<Option<PoolSpec>>,
-        pods: watch::Receiver<Option<PoolPods>>,
+        pods: watch::Receiver<Option<ShardPods>>,
     ) -> Self {
         Self {
             recorder,
             pool,
+            order: UpdateOrder::new(number_of(additional.as_ref())),
+            additional,
             settings,
             pools: ObjectStore::new(vec![None]),
             stateful_sets: ObjectStore::new(vec![None]),
@@ -107,7 +113,6 @@ impl Reconciler {
             failing: watch::Sender::default(),
             next_status: Instant::now(),
             pods,
-            order: UpdateOrder::default(),
             gates: Gates::default(),
             started: Instant::now(),
             retries: Retries::default(),
@@ -137,13 +142,8 @@ impl Reconciler {
             self.publish_spec();
             let inputs = inputs.borrow_and_update().clone();
             let Some(client) = &inputs.client else {
-                (
-                    wake_at,
-                    self.order,
-                    self.gates,
-                    self.retries,
-                    self.leads_since,
-                ) = Default::default();
+                (wake_at, self.gates, self.retries, self.leads_since) = Default::default();
+                self.order = UpdateOrder::new(number_of(self.additional.as_ref()));
                 self.recorder.forget_failures();
                 self.failing.send_replace(Vec::new());
                 continue;
@@ -196,26 +196,56 @@ impl Reconciler {
     /// the next call, if one is necessary without a change.
     async fn reconcile(&mut self, client: &Client, inputs: &Inputs) -> Option<Instant> {
         let pool = self.pools.get(&self.pool_ref()).cloned();
-        let pool = pool.filter(|pool| pool.metadata.deletion_timestamp.is_none())?;
-        let pods = self.pods.borrow_and_update().clone()?;
+        let Some(mut pool) =
+            pool.filter(|pool| pool.metadata.deletion_timestamp.is_none() || has_finalizer(pool))
+        else {
+            self.failing.send_replace(Vec::new());
+            return None;
+        };
+        let number = number_of(self.additional.as_ref());
+        let pods = self.pods.borrow_and_update().as_ref()?.of_pool(number);
+        if let Some(problem) = self.foreign_stateful_set() {
+            self.failing.send_replace(vec![problem]);
+            return None;
+        }
+        let is_in_use = self.is_in_use(&pool, inputs);
+        if is_in_use && pool.metadata.deletion_timestamp.is_none() {
+            Box::pin(self.write_finalizer(client, &mut pool, true)).await;
+        }
+        let is_held = is_in_use && has_finalizer(&pool);
         self.leads_since.get_or_insert_with(Instant::now);
-        let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs)).await;
+        let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs, is_held)).await;
         let update = applied.as_ref().copied().unwrap_or_default();
         // After the StatefulSet, because an open gate lets Kubernetes replace the next pod. Also if it was refused: drains wait for the gates.
         Box::pin(self.write_pods(client, &pool, &pods, update)).await;
         if applied.is_ok()
-            && let Ok(service) = headless_service(&pool)
+            && let Ok(mut service) = headless_service(&pool)
         {
+            if let Some(additional) = &self.additional {
+                additional.adopt(&mut service, is_held);
+            }
+            let owner = (self.pool.name.as_str(), self.additional.as_ref());
             let (store, retries) = (&mut self.services, &mut self.retries);
             Box::pin(apply_changed(
                 client,
-                &self.pool.name,
+                owner,
                 store,
                 retries,
                 Target::Service,
                 service,
             ))
             .await;
+        }
+        // Its objects have their owner again, so Kubernetes deletes them with the ShardPool.
+        let are_owned = applied.is_ok()
+            && ![Target::StatefulSet, Target::Service]
+                .iter()
+                .any(|target| self.retries.has_failed(*target));
+        if !is_in_use && are_owned && has_finalizer(&pool) {
+            Box::pin(self.write_finalizer(client, &mut pool, false)).await;
+            if pool.metadata.deletion_timestamp.is_some() && !has_finalizer(&pool) {
+                return None;
+            }
         }
         self.retries.forget_unrequested();
         let error = applied.err();
@@ -227,6 +257,65 @@ impl Reconciler {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    /// Why this pool writes nothing: its ShardPool is that of another installation in the namespace.
+    fn foreign_stateful_set(&self) -> Option<String> {
+        let set = self.stateful_sets.get(&self.shards_ref())?;
+        let is_foreign = !self.additional.as_ref()?.has_created(&set.metadata);
+        is_foreign.then(|| {
+            format!(
+                "the StatefulSet of ShardPool {} was not created by this installation; let the GatewayClass refer to another ShardPool, or delete the StatefulSet",
+                self.pool
+            )
+        })
+    }
+
+    /// Whether an additional pool has Gateways. The main pool gets no finalizer, which would block an
+    /// uninstallation, and which an older release would not remove.
+    fn is_in_use(&self, pool: &ShardPool, inputs: &Inputs) -> bool {
+        let known = inputs.gateways.zip(inputs.shards_in_use);
+        self.additional.is_some()
+            && known.map_or_else(
+                || has_finalizer(pool),
+                |(gateways, shards)| gateways > 0 || shards > 0,
+            )
+    }
+
+    /// Adds or removes the finalizer. After a success, `pool` is the answer.
+    async fn write_finalizer(&mut self, client: &Client, pool: &mut ShardPool, is_wanted: bool) {
+        if has_finalizer(pool) == is_wanted {
+            return;
+        }
+        let others = pool
+            .metadata
+            .finalizers
+            .iter()
+            .flatten()
+            .filter(|name| *name != FINALIZER);
+        let finalizers: Vec<&str> = others
+            .map(String::as_str)
+            .chain(is_wanted.then_some(FINALIZER))
+            .collect();
+        // With the version, so that the finalizers of others are not lost.
+        let metadata =
+            json!({"resourceVersion": pool.metadata.resource_version, "finalizers": finalizers});
+        let (params, patch) = (
+            PatchParams::default(),
+            Patch::Merge(json!({"metadata": metadata})),
+        );
+        let api: Api<ShardPool> = Api::namespaced(client.clone(), &self.pool.namespace);
+        let write = async {
+            let written = with_timeout(api.patch(&self.pool.name, &params, &patch)).await;
+            written.map_err(|failure| failure.during("write the finalizer of the ShardPool"))
+        };
+        if let Some(written) = self.retries.attempt(Target::Finalizer, "", write).await {
+            // Otherwise, the store would keep a ShardPool that this write has deleted.
+            if is_wanted || written.metadata.deletion_timestamp.is_none() {
+                self.pools.update(written.clone());
+            }
+            *pool = written;
+        }
     }
 
     /// Whether this leader has yet to learn which EndpointSlices are stale.
@@ -358,6 +447,7 @@ impl Reconciler {
         pool: &ShardPool,
         pods: &PoolPods,
         inputs: &Inputs,
+        is_held: bool,
     ) -> Result<Update, PoolError> {
         let current = self.stateful_sets.get(&self.shards_ref());
         let status = current.and_then(|current| current.status.as_ref());
@@ -370,13 +460,17 @@ impl Reconciler {
             .stale
             .as_ref()
             .and_then(|stale| stale.serving_shards.last());
-        let reached = reached.map_or(0, |shard| shard.0.saturating_add(1));
+        let reached = reached.map_or(0, |shard| shard.position() + 1);
         let replicas = replicas(
             target(pool, inputs.size.as_ref(), current),
             inputs.shards_in_use.map(|in_use| in_use.max(reached)),
             current,
         );
-        let (template, now) = (template(pool, &self.settings), self.started.elapsed());
+        let mut labelled = pool.clone();
+        if let Some(additional) = &self.additional {
+            additional.label_pods(&mut labelled);
+        }
+        let (template, now) = (template(&labelled, &self.settings), self.started.elapsed());
         let update = self.order.next(
             pods,
             replicas.unsigned_abs(),
@@ -389,11 +483,16 @@ impl Reconciler {
         // The previous leader may have raised the partition for slices that are still stale.
         let update = update
             .with_partition_at_least(partition.filter(|_| self.is_taking_over(pods)).unwrap_or(0));
-        let set = stateful_set(pool, &template, replicas, update)?;
+        let mut set = stateful_set(pool, &template, replicas, update)?;
+        if let Some(additional) = &self.additional {
+            additional.set_ordinals(&mut set);
+            additional.adopt(&mut set, is_held);
+        }
+        let owner = (self.pool.name.as_str(), self.additional.as_ref());
         let (store, retries) = (&mut self.stateful_sets, &mut self.retries);
         let is_written = Box::pin(apply_changed(
             client,
-            &self.pool.name,
+            owner,
             store,
             retries,
             Target::StatefulSet,
@@ -443,7 +542,7 @@ impl Reconciler {
 /// it was written.
 async fn apply_changed<K>(
     client: &Client,
-    pool: &str,
+    (pool, additional): (&str, Option<&Additional>),
     store: &mut ObjectStore<K>,
     retries: &mut Retries,
     target: Target,
@@ -460,7 +559,12 @@ where
         retries.forget(target);
         return false;
     }
-    let is_managed = |meta: &ObjectMeta| is_managed(meta, pool);
+    let is_managed = |meta: &ObjectMeta| {
+        additional.map_or_else(
+            || is_managed(meta, pool),
+            |additional| additional.has_created(meta),
+        )
+    };
     let uid = store
         .get(&ObjectRef::of(desired.meta()))
         .map(Resource::meta)
@@ -475,7 +579,11 @@ where
     true
 }
 
-/// Whether an object was created for the ShardPool.
+fn number_of(additional: Option<&Additional>) -> PoolNumber {
+    additional.map_or(PoolNumber::MAIN, |additional| additional.number)
+}
+
+/// Whether an object was created for the main ShardPool.
 fn is_managed(meta: &ObjectMeta, pool: &str) -> bool {
     let labels = meta.labels.as_ref();
     let is_labelled = labels.is_some_and(|of| of.get(POOL).is_some_and(|name| name == pool));

@@ -22,10 +22,11 @@ pub(super) enum Target {
     Gate(ShardId),
     Zone(ShardId),
     Repair(ShardId),
+    Finalizer,
     Status,
 }
 
-/// Bound: three writes for the pool, and three for each shard.
+/// Bound: four writes for the pool, and three for each shard.
 #[derive(Debug, Default)]
 pub(super) struct Retries {
     delays: BTreeMap<Target, Delay>,

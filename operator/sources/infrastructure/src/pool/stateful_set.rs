@@ -319,7 +319,7 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
     ));
     let mut container = json!({
         "name": "shard",
-        "image": settings.image,
+        "image": pool.spec.image.as_ref().unwrap_or(&settings.image),
         "env": env,
         "ports": [{"name": "admin", "containerPort": ADMIN_PORT, "protocol": "TCP"}],
         // Loading the routing table delays readiness only. Kubernetes restarts a process only if it does not respond.

@@ -46,9 +46,11 @@ impl PoolSpec {
 pub(crate) fn target(pool: &ShardPool, size: Option<&PoolSize>, current: Option<i32>) -> u32 {
     let decided = size.map(|size| size.shards);
     let scaled = pool.spec.autoscaling.and(current).map(i32::unsigned_abs);
-    Sizing::of(&pool.spec)
-        .shards
-        .max(decided.or(scaled).unwrap_or(0))
+    let sizing = Sizing::of(&pool.spec);
+    if sizing.scales_to_zero {
+        return decided.or(current.map(i32::unsigned_abs)).unwrap_or(0);
+    }
+    sizing.shards.max(decided.or(scaled).unwrap_or(0))
 }
 
 /// Returns the number of shards to run.
@@ -138,6 +140,12 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         Some((true, Reason::WaitingForEndpoints, old.message.clone()))
     };
     let progress = unwritten()
+        .or_else(|| {
+            pool.metadata
+                .deletion_timestamp
+                .as_ref()
+                .map(|_| waiting_for_gateways(gateways))
+        })
         .or_else(|| writes.stale.map(waiting_for_endpoints))
         .or_else(inherited)
         .or_else(|| held(name, update))
@@ -200,6 +208,14 @@ fn degraded(failed: &[FailedWrite]) -> Option<ConditionContent> {
         messages.push(format!("the operator's log has {more} more"));
     }
     (!failed.is_empty()).then(|| (true, Reason::WriteFailed, messages.join("; ")))
+}
+
+fn waiting_for_gateways(gateways: Option<u32>) -> ConditionContent {
+    let message = format!(
+        "the ShardPool is deleted when its Gateways have left; it has {}. Give them the class of another pool, or delete them",
+        gateways.unwrap_or_default()
+    );
+    (true, Reason::ScaleInPending, message)
 }
 
 fn waiting_for_endpoints(stale: &StaleSlices) -> ConditionContent {

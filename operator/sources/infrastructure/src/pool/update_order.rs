@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use api::ShardId;
+use api::{PoolNumber, ShardId};
 
 use super::timers::Timers;
 use crate::shards::{PoolPods, ShardPod};
@@ -56,11 +56,19 @@ pub(super) struct Newest<'a> {
 
 #[derive(Debug, Default)]
 pub(super) struct UpdateOrder {
+    pool: PoolNumber,
     broken: Timers,
     repairing: Option<ShardId>,
 }
 
 impl UpdateOrder {
+    pub(super) fn new(pool: PoolNumber) -> Self {
+        Self {
+            pool,
+            ..Self::default()
+        }
+    }
+
     /// Decides about the pods that are not the `newest`.
     pub(super) fn next(
         &mut self,
@@ -78,7 +86,8 @@ impl UpdateOrder {
         };
         let serves = |pod: &ShardPod| pod.ready && !pod.terminating;
         let is_up = |pod: &ShardPod| pod.marks.is_available && !pod.terminating;
-        let shards = || (0..replicas).map(ShardId);
+        let pool = self.pool;
+        let shards = || pool.shards(replicas);
         let next =
             shards().rfind(|shard| pod(shard).is_some_and(|pod| serves(pod) && is_outdated(pod)));
 
@@ -98,7 +107,7 @@ impl UpdateOrder {
             now,
         );
         let is_unrepaired =
-            |shard: &ShardId| shard.0 < replicas && pod(shard).is_none_or(is_outdated);
+            |shard: &ShardId| shard.position() < replicas && pod(shard).is_none_or(is_outdated);
         let has_timed_out = |shard: &ShardId| {
             self.broken
                 .has_reached(&shard.to_string(), BROKEN_AFTER, now)
@@ -110,7 +119,8 @@ impl UpdateOrder {
         let is_at_rest = newest.revision.is_none()
             && !shards().any(|shard| pod(&shard).is_some_and(is_outdated));
         let last_serving = shards().rfind(|shard| pod(shard).is_some_and(serves));
-        let above = |shard: ShardId| shard.0.cast_signed() + 1;
+        // Kubernetes counts the partition from the first ordinal of the StatefulSet.
+        let above = |shard: ShardId| shard.position().cast_signed() + 1;
         let reached = pods.stale.iter().flat_map(|stale| &stale.serving_shards);
         let needed = reached.filter(|shard| is_at_rest || pod(shard).is_some_and(is_outdated));
         let needed = needed.max().copied();

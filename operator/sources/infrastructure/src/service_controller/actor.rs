@@ -21,7 +21,7 @@ use crate::metrics::Metrics;
 use crate::observed::ObservedService;
 use crate::queue::{Outcome, WorkQueue};
 use crate::requests::Failure;
-use crate::shards::PoolPods;
+use crate::shards::ShardPods;
 use crate::store::ObjectRef;
 use crate::tasks::sleep_until;
 
@@ -52,7 +52,7 @@ pub(super) struct Actor {
     failed_nodes: Vec<String>,
     retry_nodes_at: Option<Instant>,
     publisher: Publisher,
-    pods: watch::Sender<Option<PoolPods>>,
+    pods: watch::Sender<Option<ShardPods>>,
     metrics: Arc<Metrics>,
 }
 
@@ -61,7 +61,7 @@ impl Actor {
         api_server: ApiServer,
         pool: PoolKey,
         watches: &[Option<String>],
-        pods: watch::Sender<Option<PoolPods>>,
+        pods: watch::Sender<Option<ShardPods>>,
         metrics: Arc<Metrics>,
     ) -> Self {
         Self {

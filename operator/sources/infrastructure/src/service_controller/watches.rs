@@ -48,7 +48,7 @@ pub(super) fn start(
             WatchEvent::Slice(number, event)
         });
     }
-    let shards = ListParams::default().labels(&format!("{POOL}={}", pool.name));
+    let shards = ListParams::default().labels(POOL);
     watches.start(Some(&pool.namespace), &shards, WatchEvent::Pod);
     receiver
 }

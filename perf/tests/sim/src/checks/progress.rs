@@ -223,6 +223,7 @@ fn check_facts(state: &RoutingSnapshot) -> Checked {
             fact,
             Fact::Pool(_)
                 | Fact::FirstLevel(_)
+                | Fact::AdditionalPool(_)
                 | Fact::Tenant(_)
                 | Fact::Requests(_)
                 | Fact::RetiredPort(_)

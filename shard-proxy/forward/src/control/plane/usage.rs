@@ -163,6 +163,8 @@ impl DataPlane {
             memory_percent: config.memory.map_or(0, |limit| {
                 (100 * (limit.used_bytes)() / limit.max_bytes.max(1)) as u32
             }),
+            memory_bytes_max: config.memory.map(|limit| limit.max_bytes),
+            node: config.node.clone(),
             zone: self.backends.zone(),
             awake: self.backends.take_awake(),
             stages: self.observe_stages(),

@@ -1,0 +1,190 @@
+//! The pool of a GatewayClass and of a Gateway.
+//!
+//! A reference to a missing or refused pool never falls back to another pool, because that could
+//! publish an internal Gateway. A new Gateway is then not served, and a served one stays where it is.
+
+use api::condition::Reason;
+use api::{GatewayKey, Kind, POOL_GROUP, PoolKey, PoolName};
+use api_snapshot::Level;
+use api_snapshot::config::GatewaySpec;
+use api_snapshot::tenancy::Sharing;
+use operator_index::Index;
+use operator_objects::spec::{Gateway, GatewayClass, ShardPool};
+
+use crate::Settings;
+use crate::class::is_ours;
+use crate::problem::{Problem, join_by};
+use crate::shared_address::Front;
+use crate::status::class_object;
+use crate::tenant::TenantSettings;
+
+/// How a Gateway has been served so far.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ServedAs {
+    front: Option<GatewayKey>,
+    generation: i64,
+    /// `None` if it is not known, because the committed entry lacks it.
+    class: Option<String>,
+}
+
+impl ServedAs {
+    /// Reads the entry of a Gateway.
+    pub fn of(spec: &GatewaySpec, class: Option<String>) -> Self {
+        Self {
+            front: spec.sharing.as_ref().and_then(Sharing::front).cloned(),
+            generation: spec.generation,
+            class,
+        }
+    }
+
+    /// Whether the Gateway can stay where it is although its class is refused. With another class, it
+    /// must neither get another kind of address, nor lose the policies of its former class.
+    pub(crate) fn can_stay(&self, view: &Index, gateway: &Gateway) -> bool {
+        let front = view
+            .class(&gateway.class_name)
+            .and_then(|class| class.front());
+        let has_policies = |class: &str| {
+            class != gateway.class_name
+                && !view.inherited_policies_of(&class_object(class)).is_empty()
+        };
+        let loses_policies = match &self.class {
+            Some(class) => has_policies(class),
+            None if self.generation == gateway.meta.generation => false,
+            None => view.classes().any(|(class, _)| has_policies(class)),
+        };
+        front == self.front && !loses_policies
+    }
+}
+
+/// Returns the pool of a Gateway.
+///
+/// # Errors
+/// If its tenant may not use its class, or the class has no usable pool.
+pub(crate) fn pool_of_gateway(
+    view: &Index,
+    gateway: &Gateway,
+    class: &GatewayClass,
+    settings: &Settings,
+) -> Result<PoolName, Problem> {
+    let name = &gateway.class_name;
+    let tenant = TenantSettings::of(view, &view.tenant_of(&gateway.meta.namespace));
+    if let Some(allowed) = tenant
+        .gateway_classes()
+        .filter(|allowed| !allowed.contains(name))
+    {
+        let list = join_by(", ", allowed.iter().map(String::as_str));
+        let message = format!(
+            "the tenant may not use GatewayClass {name}; use one of [{list}], or ask {} to add it to spec.gatewayClasses of the Tenant",
+            tenant.contact()
+        );
+        return Err(Problem::new(Reason::NotAllowed, message).at("spec.gatewayClassName"));
+    }
+    pool_of_class(view, class, settings).map_err(|problem| {
+        let message = format!("GatewayClass {name} is not accepted: {problem}");
+        Problem::new(Reason::InvalidParameters, message)
+    })
+}
+
+/// Returns the pool of a class. A class with a shared address has the pool of its front.
+///
+/// Source: gateway-api v1 `GatewayClassSpec.parametersRef`, `GatewayClassReasonInvalidParameters`.
+///
+/// # Errors
+/// Why its parameters are invalid.
+pub(crate) fn pool_of_class(
+    view: &Index,
+    class: &GatewayClass,
+    settings: &Settings,
+) -> Result<PoolName, Problem> {
+    let at_field = |problem: Problem| problem.at("spec.parametersRef");
+    let invalid = |text: String| at_field(Problem::new(Reason::InvalidParameters, text));
+    let class = match class.front() {
+        Some(front) => Front::of(view, &front, settings).map_err(at_field)?.class,
+        None => class,
+    };
+    let Some(reference) = &class.parameters_ref else {
+        return Ok(PoolName::Main);
+    };
+    let given = match &reference.namespace {
+        Some(namespace) => format!("{} {namespace}/{}", reference.kind, reference.name),
+        None => format!("{} {}", reference.kind, reference.name),
+    };
+    let namespace = settings.platform_namespace();
+    let fix = format!(
+        "refer to a ShardPool of group {POOL_GROUP} in namespace {namespace}, or remove it"
+    );
+    if reference.kind != Kind::ShardPool {
+        let group = reference.kind.group();
+        return Err(invalid(format!(
+            "{given} of group {group:?} is not supported; {fix}"
+        )));
+    }
+    let key = PoolKey::new(
+        reference.namespace.as_deref().unwrap_or_default(),
+        &reference.name,
+    );
+    let is_main = settings.is_main_pool(&key);
+    if !is_main && key.namespace != namespace {
+        return Err(invalid(format!(
+            "{given} does not belong to this installation; {fix}"
+        )));
+    }
+    match view.pool(&key) {
+        None => Err(invalid(format!(
+            "{given} does not exist; create it or correct the reference"
+        ))),
+        Some(pool) if pool.is_terminating => Err(invalid(format!(
+            "{given} is being deleted; refer to another pool"
+        ))),
+        Some(_) if is_main => Ok(PoolName::Main),
+        Some(_) if view.level() < Level::POOLS => Err(invalid(format!(
+            "{given} needs format level {}; `shardway status` says why the level is not raised",
+            Level::POOLS
+        ))),
+        Some(_) => Ok(PoolName::Additional(key.name)),
+    }
+}
+
+/// Returns the existing ShardPools other than the main one to which a class of this controller
+/// refers. Another ShardPool in the namespace can belong to another installation.
+pub fn additional_pools<'v>(
+    view: &'v Index,
+    settings: &'v Settings,
+) -> impl Iterator<Item = &'v ShardPool> {
+    let is_named = move |key: &PoolKey| {
+        let classes = view.classes().filter(|(_, class)| is_ours(class, settings));
+        let mut references = classes.filter_map(|(_, class)| class.parameters_ref.as_ref());
+        references.any(|reference| {
+            reference.kind == Kind::ShardPool
+                && reference.name == key.name
+                && reference.namespace.as_deref() == Some(key.namespace.as_str())
+        })
+    };
+    view.pools().map(AsRef::as_ref).filter(move |pool| {
+        let key = PoolKey::new(&pool.meta.namespace, &pool.meta.name);
+        key.namespace == settings.platform_namespace()
+            && !settings.is_main_pool(&key)
+            && is_named(&key)
+    })
+}
+
+/// Returns the ShardPool of a Gateway in a cluster, also if its tenant may not use it.
+pub(crate) fn pool_object<'v>(
+    view: &'v Index,
+    gateway: &Gateway,
+    settings: &Settings,
+) -> Option<&'v ShardPool> {
+    let main = settings.pool.as_ref()?;
+    let class = view.class(&gateway.class_name)?;
+    let class = match class.front() {
+        Some(front) => Front::of(view, &front, settings).ok()?.class,
+        None => class,
+    };
+    // A pool that is being deleted still serves.
+    let name = class
+        .parameters_ref
+        .as_ref()
+        .map_or(main.name.as_str(), |reference| &reference.name);
+    view.pool(&PoolKey::new(&main.namespace, name))
+        .map(AsRef::as_ref)
+}
