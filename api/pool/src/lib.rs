@@ -35,7 +35,7 @@ pub use pool::{
     SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus, shard_name, shards_name,
 };
 pub use service::{
-    Family, FamilyPolicy, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,
+    Family, FamilyPolicy, NodePort, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,
     TrafficDistribution, TrafficPolicy,
 };
 pub use size::Size;

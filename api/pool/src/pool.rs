@@ -77,6 +77,10 @@ pub struct ShardPoolSpec {
     /// `spec.infrastructure.parametersRef`: the key `service` contains these fields as YAML.
     #[serde(default)]
     pub service: ServiceSettings,
+    /// The clients that can connect to the Gateways of the pool, as `from` in a NetworkPolicy; default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(schema_with = "any_list")]
+    pub allowed_clients: Vec<Value>,
     /// Image of the shards; default: that of the installation. A pool with a newer image is the canary of a release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 1024))]

@@ -1,5 +1,7 @@
 //! The settings of a Gateway's Service, and how a Gateway overrides them.
 
+mod networks;
+
 use std::collections::BTreeMap;
 
 use kube::KubeSchema;
@@ -26,6 +28,16 @@ pub struct ServiceSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 316))]
     pub load_balancer_class: Option<String>,
+    /// The networks from which the load balancer accepts clients, such as `10.0.0.0/8`; default: all. A Gateway can only narrow the
+    /// ranges of its pool, and cannot get the type NodePort in a pool that has some.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(min = 4, max = 49)))]
+    pub load_balancer_source_ranges: Vec<String>,
+    /// Fixed node ports. Only one Service in a cluster can have a node port, so set them in a pool only if it has one Service, such as
+    /// that of a shared address. Otherwise, set them for one Gateway.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub node_ports: Vec<NodePort>,
     /// Whether a load balancer gets node ports; default: true, because those of most clouds need them. A cluster has 2,768 by default. Above
     /// 1,000 Gateways, set false and use a load balancer that sends packets to pods or to cluster IPs. Existing Services keep their node
     /// ports, and `externalTrafficPolicy: Local` always takes one for each Gateway.
@@ -53,6 +65,20 @@ pub struct ServiceSettings {
     /// Annotations, for example for the load balancer. Those in a Gateway's `spec.infrastructure` take precedence.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
+}
+
+/// A fixed node port.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, KubeSchema,
+)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct NodePort {
+    /// The port of a listener.
+    #[schemars(range(min = 1, max = 65535))]
+    pub port: i32,
+    /// Its port on each node, for TCP and UDP. By default, a cluster permits 30000 to 32767.
+    #[schemars(range(min = 1, max = 65535))]
+    pub node_port: i32,
 }
 
 macro_rules! text_enum {
@@ -146,6 +172,24 @@ pub enum ParametersError {
     /// Two settings contradict each other.
     #[error("key {PARAMETERS_KEY:?}: {0}")]
     Contradiction(&'static str),
+    /// A source range admits clients that the pool excludes.
+    #[error(
+        "key {PARAMETERS_KEY:?}: loadBalancerSourceRanges has {range}, but the pool admits only {allowed}; use a range within these"
+    )]
+    WiderThanPool {
+        /// The range of the Gateway.
+        range: String,
+        /// The ranges of the pool.
+        allowed: String,
+    },
+}
+
+fn own_or<T: Clone>(own: Vec<T>, inherited: &[T]) -> Vec<T> {
+    if own.is_empty() {
+        inherited.to_vec()
+    } else {
+        own
+    }
 }
 
 impl ServiceSettings {
@@ -171,6 +215,7 @@ impl ServiceSettings {
         overrides.check()?;
         let merged = self.merged(overrides);
         merged.check()?;
+        merged.check_within(self)?;
         Ok(merged)
     }
 
@@ -195,6 +240,11 @@ impl ServiceSettings {
         Self {
             type_,
             load_balancer_class: overrides.load_balancer_class.or(inherited),
+            load_balancer_source_ranges: own_or(
+                overrides.load_balancer_source_ranges,
+                &self.load_balancer_source_ranges,
+            ),
+            node_ports: own_or(overrides.node_ports, &self.node_ports),
             allocate_node_ports: overrides.allocate_node_ports.or(self.allocate_node_ports),
             external_traffic_policy: overrides
                 .external_traffic_policy
@@ -210,9 +260,52 @@ impl ServiceSettings {
         }
     }
 
+    /// Checks that these settings admit no client that the source ranges of the pool exclude.
+    fn check_within(&self, pool: &Self) -> Result<(), ParametersError> {
+        let allowed = &pool.load_balancer_source_ranges;
+        if allowed.is_empty() {
+            return Ok(());
+        }
+        if self.service_type() == ServiceType::NodePort && self.type_ != pool.type_ {
+            return Err(ParametersError::Contradiction(
+                "type NodePort ignores the loadBalancerSourceRanges of the pool; remove the type",
+            ));
+        }
+        let is_allowed = |range: &&String| {
+            allowed
+                .iter()
+                .any(|outer| outer == *range || networks::contains(outer, range))
+        };
+        match self
+            .load_balancer_source_ranges
+            .iter()
+            .find(|range| !is_allowed(range))
+        {
+            Some(range) => Err(ParametersError::WiderThanPool {
+                range: range.clone(),
+                allowed: allowed.join(", "),
+            }),
+            None => Ok(()),
+        }
+    }
+
     /// Checks the validation rules of the CRD, which do not apply to a ConfigMap.
     fn check(&self) -> Result<(), ParametersError> {
         let error = |text| Err(ParametersError::Contradiction(text));
+        if !self
+            .load_balancer_source_ranges
+            .iter()
+            .all(|range| networks::is_valid(range))
+        {
+            return error("each of loadBalancerSourceRanges must be a network, such as 10.0.0.0/8");
+        }
+        let mut ports = self
+            .node_ports
+            .iter()
+            .flat_map(|fixed| [fixed.port, fixed.node_port]);
+        if !ports.all(|port| (1..=65535).contains(&port)) {
+            return error("each port and nodePort in nodePorts must be from 1 to 65535");
+        }
         if self.load_balancer_class.is_some() && self.service_type() != ServiceType::LoadBalancer {
             return error("loadBalancerClass needs type LoadBalancer");
         }

@@ -261,6 +261,12 @@ pub struct Backend {
     #[n(5)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Box<BackendSettings>>,
+    /// The number of shards in each zone that send requests to it, if its endpoints prefer zones. A
+    /// shard derives from it which part of its requests stays in its zone. It needs
+    /// [`Level::SHARD_ZONES`](crate::Level::SHARD_ZONES).
+    #[n(6)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard_zones: Option<std::collections::BTreeMap<String, u32>>,
 }
 
 /// Limits the retries that one shard sends to a backend (GEP-3388).

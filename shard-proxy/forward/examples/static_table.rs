@@ -45,6 +45,7 @@ async fn main() -> Result<(), Failure> {
             endpoints: vec![endpoint],
             wake_timeout_ms: None,
             keep_alive_ms: None,
+            shard_zones: None,
             settings: None,
         },
     );

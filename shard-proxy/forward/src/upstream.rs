@@ -500,6 +500,7 @@ mod tests {
             endpoints: endpoints.collect(),
             wake_timeout_ms: None,
             keep_alive_ms: None,
+            shard_zones: None,
             settings: None,
         }
     }

@@ -31,6 +31,7 @@ fn headers_contain_the_addresses_and_ports_outside_the_pod() {
         endpoints: vec![endpoint],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     plane.set_backend(&backend_key("a"), &endpoints);

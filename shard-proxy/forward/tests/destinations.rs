@@ -32,6 +32,7 @@ fn in_a_cluster_no_connection_is_opened_to_a_loopback_address_or_to_a_name_of_on
                     endpoints: vec![Endpoint::new(address.clone(), inside.address.port())],
                     wake_timeout_ms: None,
                     keep_alive_ms: None,
+                    shard_zones: None,
                     settings: None,
                 };
                 shard.plane.set_backend(&backend_key("a"), &backend);

@@ -145,6 +145,7 @@ fn a_route_of_another_namespace_cannot_eject_endpoints_by_its_timeout() {
         endpoints: endpoints.into(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     shard.plane.set_backend(&key, &backend);
@@ -236,6 +237,7 @@ fn serve_zones(shard: &Shard, endpoints: &[(SocketAddr, &str)]) {
         endpoints: endpoints.collect(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     shard.plane.set_backend(&backend_key("a"), &backend);

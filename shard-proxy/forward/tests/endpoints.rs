@@ -307,6 +307,7 @@ fn a_zone_that_is_learned_later_applies_to_known_backends() {
         endpoints: endpoints.into(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     shard

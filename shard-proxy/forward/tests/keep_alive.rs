@@ -35,6 +35,7 @@ fn a_connection_is_left_before_its_endpoint_can_close_it() {
             wake_timeout_ms: None,
             retry_constraint: None,
             keep_alive_ms: annotation_ms,
+            shard_zones: None,
             settings: None,
         };
         shard.plane.set_backend(&backend_key("a"), &fact);

@@ -133,6 +133,7 @@ fn shard_for(host: &str, protocol: BackendProtocol, port: u16) -> Shard {
         endpoints: vec![Endpoint::new(EndpointAddress::Host(host.into()), port)],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     shard.plane.set_backend(&backend_key("a"), &backend);

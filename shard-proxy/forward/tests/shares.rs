@@ -57,6 +57,7 @@ fn set_backend(shard: &Shard, key: &BackendKey, address: SocketAddr) {
         endpoints: vec![endpoint],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     shard.plane.set_backend(key, &backend);

@@ -126,6 +126,7 @@ fn set_backend(plane: &DataPlane, name: &str, backend: &Scripted) {
         endpoints: vec![endpoint],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     plane.set_backend(&backend_key(name), &endpoints);

@@ -38,6 +38,7 @@ fn scale(shard: &Shard, pod: Option<&Scripted>, wake_timeout_ms: Option<u32>) {
         endpoints: Vec::from_iter(endpoint),
         wake_timeout_ms,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     for name in ["probed", "visited"] {

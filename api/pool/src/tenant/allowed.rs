@@ -71,6 +71,10 @@ impl AllowedService {
             .allocate_node_ports
             .take_if(|allocate| *allocate && !may_allocate);
         removed.extend(allocate.map(|_| "allocateNodePorts".to_owned()));
+        if !self.types.contains(&ServiceType::NodePort) && !settings.node_ports.is_empty() {
+            settings.node_ports.clear();
+            removed.push("nodePorts".to_owned());
+        }
         *text = serde_json::to_string(&settings).unwrap_or_default();
         removed
     }

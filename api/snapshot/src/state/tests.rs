@@ -351,6 +351,7 @@ fn the_encoding_of_keys_and_values_is_stable() {
         endpoints: Vec::new(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     });
     assert_eq!(crate::encode(&fact), b"\x82\x00\x81\x82\x00\x80");

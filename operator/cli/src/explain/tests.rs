@@ -166,6 +166,7 @@ fn answers() -> BTreeMap<String, Vec<u8>> {
         )],
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     });
     [

@@ -39,6 +39,7 @@ impl CountedBackend {
                 endpoints: Vec::new(),
                 wake_timeout_ms: None,
                 keep_alive_ms: None,
+                shard_zones: None,
                 settings: None,
             },
             counted: 0,
@@ -144,6 +145,7 @@ pub(crate) fn backend(
             retry_constraint: xbackend_traffic_policy(view, key)
                 .and_then(|policy| policy.retry_constraint),
             wake_timeout_ms: wake.map(|wake| wake.timeout.as_millis() as u32),
+            shard_zones: None,
             keep_alive_ms: service
                 .valid_keep_alive()
                 .map(|time| time.as_millis() as u32),

@@ -284,6 +284,7 @@ impl Shard {
                 endpoints,
                 wake_timeout_ms: None,
                 keep_alive_ms: None,
+                shard_zones: None,
                 settings: settings.map(Box::new),
             },
         );

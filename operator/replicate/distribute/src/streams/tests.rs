@@ -236,6 +236,7 @@ fn backend(name: &str) -> Op {
         endpoints: Vec::new(),
         wake_timeout_ms: None,
         keep_alive_ms: None,
+        shard_zones: None,
         settings: None,
     };
     let key = FactKey::Backend(BackendKey::new("team-a", name, 80));
