@@ -55,6 +55,7 @@ fn cluster() -> Fixture {
 
 fn pool(namespace: &str, name: &str) -> ShardPool {
     ShardPool {
+        is_terminating: false,
         meta: meta(namespace, name),
         spec: json!({"shards": 2}),
     }
@@ -82,7 +83,7 @@ fn features(fixture: &Fixture) -> Vec<&'static str> {
 }
 
 #[test]
-fn parameters_must_refer_to_the_pool_of_the_installation() {
+fn parameters_must_refer_to_a_pool_of_the_installation() {
     let mut fixture = cluster();
     check(
         &of_class(&fixture, types::ACCEPTED),
@@ -93,11 +94,11 @@ fn parameters_must_refer_to_the_pool_of_the_installation() {
     for (parameters, message) in [
         (
             ("", "ConfigMap", "system", "default"),
-            "ConfigMap system/default of group \"\" is not supported; refer to ShardPool system/default of group shardway.dev or remove it",
+            "ConfigMap system/default of group \"\" is not supported; refer to a ShardPool of group shardway.dev in namespace system, or remove it",
         ),
         (
-            ("shardway.dev", "ShardPool", "system", "other"),
-            "ShardPool system/other does not belong to this installation; refer to ShardPool system/default",
+            ("shardway.dev", "ShardPool", "other", "default"),
+            "ShardPool other/default does not belong to this installation; refer to a ShardPool",
         ),
         (
             ("shardway.dev", "ShardPool", "system", "default"),
@@ -114,10 +115,11 @@ fn parameters_must_refer_to_the_pool_of_the_installation() {
             1,
         );
         assert!(accepted.message.contains(message), "{}", accepted.message);
-        // Its Gateways are still served.
         let accepted = fixture.gateway(types::ACCEPTED);
-        assert_eq!(accepted.status, ConditionStatus::True);
-        assert!(accepted.message.contains("defaults are used"));
+        assert_eq!(accepted.status, ConditionStatus::False);
+        assert!(accepted.message.contains(message), "{}", accepted.message);
+        assert!(accepted.message.ends_with("stays where it is served"));
+        assert!(!fixture.translation.entries(&web()).is_empty());
     }
 }
 
@@ -137,11 +139,9 @@ fn a_class_is_valid_as_long_as_its_pool_exists() {
         Reason::Accepted,
         1,
     );
-    assert!(
-        !fixture
-            .gateway(types::ACCEPTED)
-            .message
-            .contains("defaults")
+    assert_eq!(
+        fixture.gateway(types::ACCEPTED).status,
+        ConditionStatus::True
     );
     assert_eq!(changes.statuses.len(), 2, "{:?}", changes.statuses);
     let key = Kind::ShardPool.object("system", "default");
@@ -319,7 +319,7 @@ fn untested_versions_of_crds_are_reported_and_served() {
 }
 
 #[test]
-fn outside_a_cluster_parameters_are_rejected_and_features_follow_our_own_schemas() {
+fn outside_a_cluster_a_foreign_pool_is_rejected_and_features_follow_our_own_schemas() {
     let mut fixture = Fixture::new();
     assert!(!features(&fixture).contains(&"GatewayInfrastructure"));
     assert!(features(&fixture).contains(&"HTTPRouteBackendURLRewrite"));
@@ -336,5 +336,9 @@ fn outside_a_cluster_parameters_are_rejected_and_features_follow_our_own_schemas
         Reason::InvalidParameters,
         1,
     );
-    assert!(accepted.message.contains("; remove it"));
+    assert!(
+        accepted
+            .message
+            .contains("in namespace shardway-system, or remove it")
+    );
 }

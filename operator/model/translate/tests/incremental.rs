@@ -247,6 +247,7 @@ fn a_parameters_object() -> impl Strategy<Value = Object> {
             false => serde_json::json!({}),
         };
         Object::ShardPool(ShardPool {
+            is_terminating: false,
             meta: meta("a", "pool"),
             spec: serde_json::json!({"service": service}),
         })

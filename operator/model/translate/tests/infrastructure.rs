@@ -105,6 +105,7 @@ fn parameters_override_those_of_the_pool() {
     assert!(fixture.translation.infrastructure(&web()).is_some());
     let pool = |service| {
         Object::ShardPool(ShardPool {
+            is_terminating: false,
             meta: meta("system", "default"),
             spec: json!({"service": service}),
         })

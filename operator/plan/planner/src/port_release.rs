@@ -94,6 +94,7 @@ mod tests {
             PortKey::tcp(port),
         );
         let request = Request {
+            pool: None,
             tenant: TenantId::Namespace(namespace.into()),
             tier: Tier::Shuffle,
             sharing: None,

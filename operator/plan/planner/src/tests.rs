@@ -26,6 +26,7 @@ mod host_owners;
 mod http3;
 mod ingresses;
 mod policies;
+mod pools;
 mod specs;
 mod telemetry;
 mod tenants;

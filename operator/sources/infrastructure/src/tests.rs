@@ -105,6 +105,8 @@ fn a_service_is_a_load_balancer_by_default() {
 fn a_service_contains_the_settings_that_apply_to_its_type() {
     let mut desired = desired();
     desired.settings = ServiceSettings {
+        load_balancer_source_ranges: Vec::new(),
+        node_ports: Vec::new(),
         type_: Some(ServiceType::LoadBalancer),
         load_balancer_class: Some("cloud.example/lb".into()),
         external_traffic_policy: Some(TrafficPolicy::Local),

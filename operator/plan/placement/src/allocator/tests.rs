@@ -285,7 +285,7 @@ proptest! {
                 requests.remove(&gateway);
                 continue;
             }
-            let request = Request { tenant: tenant(), address: AddressRequest::Any, ports,
+            let request = Request { pool: None, tenant: tenant(), address: AddressRequest::Any, ports,
 sharing: None,
 tier: Default::default(),};
             let before = allocator.bindings(&gateway).cloned().unwrap_or_default();
@@ -344,6 +344,7 @@ fn a_member_does_not_wait_for_a_shard_that_its_front_no_longer_joins() {
         allocator.plan(
             gateway,
             &Request {
+                pool: None,
                 tenant,
                 tier: Tier::Shuffle,
                 sharing: Some(sharing),

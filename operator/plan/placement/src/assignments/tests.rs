@@ -118,3 +118,31 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn zones_count_before_nodes_and_a_repair_ends() {
+    let mut pool = with_tenants(Assignments::new(first(4), 2), 100);
+    let repair = |pool: &mut Assignments| {
+        let rounds = (0..100).take_while(|_| !pool.spread(10).is_empty()).count();
+        assert!((1..20).contains(&rounds), "{rounds}");
+    };
+    for (shard, node) in (0..).zip(["a", "a", "b", "c"]) {
+        pool.set_node(ShardId(shard), node);
+    }
+    repair(&mut pool);
+    let on_one_node = [ShardId(0), ShardId(1)];
+    assert!(
+        pool.tenants
+            .values()
+            .all(|tenant| tenant.shards != on_one_node)
+    );
+    for (shard, zone) in (0..).zip(["east", "east", "east", "west"]) {
+        pool.set_zone(ShardId(shard), zone);
+    }
+    repair(&mut pool);
+    assert!(
+        pool.tenants
+            .values()
+            .all(|tenant| tenant.shards.contains(&ShardId(3)))
+    );
+}

@@ -20,7 +20,7 @@ fn simulate(demands: impl Iterator<Item = f64>) -> (Vec<u32>, usize) {
             used: demand.min(serving.into()),
             is_settled: serving == size,
         };
-        overload = if sample.cpu < 0.95 * demand {
+        overload = if sample.used < 0.95 * demand {
             overload + 1
         } else {
             0
@@ -79,7 +79,7 @@ fn it_follows_load_curves() {
 #[test]
 fn it_follows_recorded_curves() {
     for line in include_str!("../../testdata/curves.txt").lines() {
-        let used: Vec<f64> = line
+        let cpu: Vec<f64> = line
             .split(' ')
             .filter_map(|word| word.parse().ok())
             .collect();

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use api::{GatewayKey, TenantId};
 use api_snapshot::tenancy::Tier;
-use api_snapshot::usage::TenantUsage;
+use api_snapshot::usage::{ShardUsage, TenantUsage};
 use operator_placement::{AddressMode, AddressRequest, Allocator, Request};
 
 use super::*;
+
+mod resources;
 
 /// A pool with one tenant, whose load spreads evenly over its shards.
 struct World {

@@ -868,3 +868,26 @@ fn a_shard_that_refused_the_active_revision_has_time_for_the_correction() {
     rollout.activated(&gateway(), Revision(7), false, MS * 9002);
     assert_eq!(rollout.tick(MS * 9003), []);
 }
+
+#[test]
+fn the_silent_shards_of_one_pool_do_not_use_up_the_fences_of_another() {
+    let mut rollout = rollout(2);
+    let other = GatewayKey::new("team-b", "web");
+    let shards = vec![ShardId(1000), ShardId(1001)];
+    let placed = GatewayShards {
+        endpoints: shards.clone(),
+        leaving: Vec::new(),
+        all: shards.clone(),
+    };
+    rollout.placed(&other, &placed, Revision(2), Duration::ZERO);
+    for shard in shards {
+        rollout.connected(shard, Duration::ZERO);
+    }
+    commit(&mut rollout, 5, MS);
+    rollout.prepared(ShardId(0), &gateway(), Revision(5), MS);
+    rollout.committed(&other, Revision(6), MS, "", MS);
+    rollout.prepared(ShardId(1000), &other, Revision(6), MS);
+    let effects = rollout.tick(MS * 501);
+    assert!(effects.contains(&Effect::Activate(gateway(), Revision(5))));
+    assert!(effects.contains(&Effect::Activate(other, Revision(6))));
+}

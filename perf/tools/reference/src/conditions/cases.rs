@@ -338,10 +338,13 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         ],
         Reason::InvalidParameters => vec![
             no(types::ACCEPTED, "GatewayClass",
-                "`spec.parametersRef` names neither the ShardPool of this installation nor a \
-                 Gateway that can provide a shared address. With a wrong ShardPool, the Gateways \
-                 of the class use default parameters.")
-                .fix("Correct or remove the reference."),
+                "`spec.parametersRef` names neither a usable ShardPool in the operator's namespace \
+                 nor a Gateway that can provide a shared address.")
+                .fix("Create the ShardPool, or correct the reference."),
+            no(types::ACCEPTED, "Gateway",
+                "Its GatewayClass is not accepted. A new Gateway is not served, and a served one \
+                 stays in its pool.")
+                .fix("Correct the GatewayClass, or use another one."),
             no(types::ACCEPTED, "Gateway",
                 "The object in `spec.infrastructure.parametersRef` is missing or invalid, or the \
                  Gateway that provides the shared address is.")
@@ -419,6 +422,10 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
             no(types::PLACED, "Tenant",
                 "The pool is too small for the tier `Dedicated`, so the tier `Shuffle` applies.")
                 .fix("Raise `spec.shards` or `spec.autoscaling.maxShards` of the ShardPool."),
+            no(types::PLACED, "Tenant",
+                "The tenant saturates the CPU or the connections of its shards, and cannot get \
+                 more shards.")
+                .fix("Raise the field of the ShardPool that the message names."),
         ],
         Reason::NoValidCACertificate => vec![
             no(types::ACCEPTED, "listener, BackendTLSPolicy, XBackend",
@@ -431,6 +438,10 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 .fix("Read the status of that object."),
         ],
         Reason::NotAllowed => vec![
+            no(types::ACCEPTED, "Gateway",
+                "Its class is not in `spec.gatewayClasses` of its Tenant. A new Gateway is not \
+                 served, and a served one stays in its pool.")
+                .fix("Use a class of the list, or ask an administrator to add the class."),
             no(types::ACCEPTED, "ListenerSet",
                 "The Gateway does not allow ListenerSets from this namespace.")
                 .fix("Allow the namespace in `spec.allowedListeners` of the Gateway."),
@@ -666,6 +677,9 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                  `scaleInAfterSeconds`."),
         ],
         Reason::ScaleInPending => vec![
+            yes(types::PROGRESSING, "ShardPool",
+                "The ShardPool is being deleted, and waits until its Gateways have left.")
+                .fix("Give its Gateways the class of another pool, or delete them."),
             yes(types::PROGRESSING, "ShardPool",
                 "Surplus shards still serve Gateways. The shards are deleted after the Gateways \
                  have moved."),

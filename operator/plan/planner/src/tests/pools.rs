@@ -1,0 +1,249 @@
+//! Gateways in several pools.
+
+use std::collections::BTreeSet;
+
+use api::condition::{Reason, types};
+use api::{Kind, PoolNumber};
+use api_snapshot::{Fact, FactKey, Level};
+use operator_versions::committed_fact;
+
+use super::guests::lead_at;
+use super::*;
+
+fn pool(name: &str, shards: u32) -> String {
+    format!(
+        "\n---\n{{apiVersion: shardway.dev/v1alpha1, kind: ShardPool, metadata: {{name: {name}, namespace: shardway-system}}, spec: {{shards: {shards}}}}}"
+    )
+}
+
+fn class(name: &str, pool: &str) -> String {
+    format!(
+        "\n---\n{{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {{name: {name}}}, spec: {{controllerName: shardway.dev/gateway-controller,
+          parametersRef: {{group: shardway.dev, kind: ShardPool, namespace: shardway-system, name: {pool}}}}}}}"
+    )
+}
+
+fn gateway_of(name: &str, class: &str) -> String {
+    format!(
+        "\n---\n{{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {{name: {name}, namespace: team}},
+          spec: {{gatewayClassName: {class}, listeners: [{{name: http, port: 80, protocol: HTTP}}]}}}}"
+    )
+}
+
+fn two_pools() -> String {
+    pool("default", 2) + &pool("internal", 2) + &class("internal", "internal")
+}
+
+/// A new process leads, with these objects.
+fn restart(world: &mut World, manifests: &str) {
+    world.planner = new_planner();
+    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
+    world
+        .planner
+        .versions_mut()
+        .load(events(&format!("{CLASS}{manifests}")));
+    lead_at(world, Level::POOLS);
+    world.index = world.committed.revision().0;
+    world.activate();
+}
+
+fn started(manifests: &str) -> World {
+    let mut world = World::new(&pool("default", 2));
+    restart(&mut world, manifests);
+    world
+}
+
+fn placement(world: &World, name: &str) -> Option<api_snapshot::facts::Placement> {
+    match committed_fact(&world.committed, &FactKey::Placement(key(name)))? {
+        Fact::Placement(placement) => Some(placement),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// The pools whose shards get a Gateway.
+fn pools_of(world: &World, name: &str) -> Vec<u32> {
+    let shards = placement(world, name)
+        .into_iter()
+        .flat_map(|placement| placement.all_shards());
+    let pools: BTreeSet<u32> = shards.map(|shard| shard.pool().0).collect();
+    pools.into_iter().collect()
+}
+
+/// Lets the shards of the `running` pools serve whatever they get, for two minutes.
+fn run(world: &mut World, running: &[u32]) {
+    for _ in 0..24 {
+        let now = Duration::from_secs(5 * world.index);
+        world.index += 1;
+        let shards = running.iter().flat_map(|pool| PoolNumber(*pool).shards(2));
+        let reports = shards
+            .map(|shard| (shard, std::sync::Arc::default()))
+            .collect();
+        let plan = world.planner.plan_pool(&world.committed, now, &reports);
+        world.commit(plan);
+        while let Some((plan, steps)) = world.planner.next_moves(&world.committed, now) {
+            world.commit(plan);
+            let at = world.committed.revision();
+            world.planner.moved(&steps, at);
+        }
+        let gateways: Vec<GatewayKey> = world
+            .committed
+            .gateways()
+            .map(|(gateway, _)| gateway.clone())
+            .collect();
+        for gateway in gateways {
+            let shards = placement(world, &gateway.name)
+                .into_iter()
+                .flat_map(|placement| placement.all_shards());
+            let serving = shards.filter(|shard| running.contains(&shard.pool().0));
+            world
+                .planner
+                .serving(&gateway, world.committed.revision(), serving.collect());
+        }
+    }
+}
+
+fn refusal(world: &World, name: &str) -> Option<Reason> {
+    let status = world
+        .planner
+        .translation()
+        .gateway_status(&key(name))
+        .unwrap();
+    let accepted = status
+        .conditions
+        .iter()
+        .find(|condition| condition.type_ == types::ACCEPTED);
+    Some(accepted.unwrap().reason).filter(|reason| *reason != Reason::Accepted)
+}
+
+#[test]
+fn a_gateway_leaves_its_pool_only_after_the_other_one_serves_it() {
+    let mut world =
+        started(&(two_pools() + &gateway_of("web", "shardway") + &gateway_of("admin", "internal")));
+    assert_eq!(
+        (pools_of(&world, "web"), pools_of(&world, "admin")),
+        (vec![0], vec![1])
+    );
+    let moved = gateway_of("web", "internal");
+    world.change(events(&moved));
+    run(&mut world, &[0]);
+    assert_eq!(
+        placement(&world, "web").unwrap().shards,
+        [ShardId(0), ShardId(1)]
+    );
+    restart(
+        &mut world,
+        &(two_pools() + &moved + &gateway_of("admin", "internal")),
+    );
+    run(&mut world, &[0, 1]);
+    assert_eq!(
+        (pools_of(&world, "web"), pools_of(&world, "admin")),
+        (vec![1], vec![1])
+    );
+}
+
+#[test]
+fn a_missing_pool_never_falls_back_to_another_one() {
+    let mut world = started(&(two_pools() + &gateway_of("old", "internal")));
+    let typo = class("internal", "intrnal") + &gateway_of("new", "internal");
+    world.change(events(&typo));
+    for _leader in 0..2 {
+        run(&mut world, &[0, 1]);
+        assert_eq!(pools_of(&world, "old"), [1]);
+        assert_eq!(
+            world.entries("old"),
+            [GatewayEntryKey::Gateway, listener("http")]
+        );
+        assert!(pools_of(&world, "new").is_empty() && world.entries("new").is_empty());
+        for name in ["old", "new"] {
+            assert_eq!(refusal(&world, name), Some(Reason::InvalidParameters));
+        }
+        restart(
+            &mut world,
+            &(pool("default", 2) + &pool("internal", 2) + &typo + &gateway_of("old", "internal")),
+        );
+    }
+    world.change(events(&class("internal", "internal")));
+    assert_eq!(
+        (pools_of(&world, "new"), refusal(&world, "new")),
+        (vec![1], None)
+    );
+}
+
+#[test]
+fn a_tenant_uses_only_the_classes_of_its_list() {
+    let tenant = |classes: &str| {
+        format!(
+            "\n---\n{{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {{name: default}}, spec: {{gatewayClasses: [{classes}]}}}}"
+        )
+    };
+    let mut world = started(&(two_pools() + &tenant("internal") + &gateway_of("web", "internal")));
+    world.change(events(
+        &(gateway_of("web", "shardway") + &gateway_of("new", "shardway")),
+    ));
+    run(&mut world, &[0, 1]);
+    assert_eq!(
+        (pools_of(&world, "web"), pools_of(&world, "new")),
+        (vec![1], vec![])
+    );
+    assert_eq!(refusal(&world, "web"), Some(Reason::NotAllowed));
+    world.change(events(&tenant("internal, shardway")));
+    run(&mut world, &[0, 1]);
+    assert_eq!(
+        (pools_of(&world, "web"), pools_of(&world, "new")),
+        (vec![0], vec![0])
+    );
+}
+
+#[test]
+fn the_members_of_a_shared_address_follow_their_front_to_another_pool() {
+    let member = gateway_of("member", "shared");
+    let front = |class: &str| {
+        format!(
+            "\n---{}",
+            super::tenants::SHARED_ADDRESS
+                .replace("system", "team")
+                .replace(
+                    "gatewayClassName: shardway",
+                    &format!("gatewayClassName: {class}")
+                )
+        )
+    };
+    let mut world = started(&(two_pools() + &front("shardway") + &member));
+    assert_eq!(pools_of(&world, "member"), [0]);
+    world.change(events(&front("internal")));
+    run(&mut world, &[0, 1]);
+    assert_eq!(
+        (pools_of(&world, "front"), pools_of(&world, "member")),
+        (vec![1], vec![1])
+    );
+}
+
+#[test]
+fn no_other_pool_gets_the_number_of_a_deleted_one() {
+    let mut world = started(&two_pools());
+    run(&mut world, &[0, 1]);
+    world.change(vec![Event::Delete(
+        Kind::ShardPool.object("shardway-system", "internal"),
+    )]);
+    run(&mut world, &[0]);
+    assert_eq!(world.planner.pools().count(), 1);
+    restart(
+        &mut world,
+        &(pool("default", 2)
+            + &pool("canary", 2)
+            + &class("canary", "canary")
+            + &gateway_of("web", "canary")),
+    );
+    assert_eq!(pools_of(&world, "web"), [2]);
+}
+
+#[test]
+fn an_additional_pool_needs_its_format_level() {
+    let world = World::new(&(two_pools() + &gateway_of("admin", "internal")));
+    assert!(pools_of(&world, "admin").is_empty());
+    let needs_more = world.planner.object_above(Level(4));
+    assert_eq!(
+        needs_more,
+        Some(Kind::ShardPool.object("shardway-system", "internal"))
+    );
+}
