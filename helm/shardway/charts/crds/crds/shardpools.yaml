@@ -37,7 +37,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "A pool of shards: proxies that all Gateways share."
+        description: "A pool of shards: proxies that the Gateways of its GatewayClasses share."
         properties:
           spec:
             description: The number of shards, their pods, and the Services of Gateways.
@@ -46,6 +46,12 @@ spec:
                 description: Scheduling constraints of shards, as in a pod.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              allowedClients:
+                description: "The clients that can connect to the Gateways of the pool, as `from` in a NetworkPolicy; default: all."
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                type: array
               autoscaling:
                 description: "Adapts the number of shards to their load. Set a CPU limit in `resources`: it is the capacity of a shard."
                 nullable: true
@@ -64,7 +70,7 @@ spec:
                     nullable: true
                     type: integer
                   targetPercent:
-                    description: "Target for the CPU of a shard, in percent of its limit, 20 to 70; default: 60. The pool grows at a third more."
+                    description: "Target for the CPU, the connections and the tables of a shard, in percent of their limits, 20 to 70; default: 60. The pool grows at a third more."
                     format: int32
                     maximum: 70.0
                     minimum: 20.0
@@ -154,7 +160,6 @@ spec:
                   `shardway drain` changes this field.
                 items:
                   format: int32
-                  maximum: 999.0
                   minimum: 0.0
                   type: integer
                 maxItems: 1000
@@ -169,7 +174,7 @@ spec:
               formatLevel:
                 description: |-
                   The format level of the operator's data. Without it, the operator raises the level a day after an upgrade, or when an object needs
-                  it. Set the level of the older release before a rollback.
+                  it. Set the level of the older release before a rollback. The value of the main pool applies to all pools.
                 format: int32
                 maximum: 1000.0
                 minimum: 1.0
@@ -184,6 +189,12 @@ spec:
                 - Allowed
                 nullable: true
                 type: string
+              image:
+                description: "Image of the shards; default: that of the installation. A pool with a newer image is the canary of a release."
+                maxLength: 1024
+                minLength: 1
+                nullable: true
+                type: string
               loadBalancerDelaySeconds:
                 description: |-
                   Longest time that the load balancers need to add or remove a target, in seconds, 1 to 600; default: 10. A new shard serves for this
@@ -195,7 +206,7 @@ spec:
                 nullable: true
                 type: integer
               maxShardsPerGateway:
-                description: "Number of shards that a tenant of the tier Shuffle can get while it saturates its shards, 1 to 1000; default: 8."
+                description: "Number of shards that a tenant of the tier Shuffle or Dedicated can get while it saturates its shards, 1 to 1000; default: 8."
                 format: int32
                 maximum: 1000.0
                 minimum: 1.0
@@ -320,6 +331,43 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  loadBalancerSourceRanges:
+                    description: |-
+                      The networks from which the load balancer accepts clients, such as `10.0.0.0/8`; default: all. A Gateway can only narrow the
+                      ranges of its pool, and cannot get the type NodePort in a pool that has some.
+                    items:
+                      maxLength: 49
+                      minLength: 4
+                      type: string
+                    maxItems: 256
+                    type: array
+                  nodePorts:
+                    description: |-
+                      Fixed node ports. Only one Service in a cluster can have a node port, so set them in a pool only if it has one Service, such as
+                      that of a shared address. Otherwise, set them for one Gateway.
+                    items:
+                      description: A fixed node port.
+                      properties:
+                        nodePort:
+                          description: >-
+                            Its port on each node, for TCP and UDP. By default, a cluster permits 30000 to
+                            32767.
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 1.0
+                          type: integer
+                        port:
+                          description: The port of a listener.
+                          format: int32
+                          maximum: 65535.0
+                          minimum: 1.0
+                          type: integer
+                      required:
+                      - nodePort
+                      - port
+                      type: object
+                    maxItems: 64
+                    type: array
                   trafficDistribution:
                     description: "Shards that clients in the cluster prefer: PreferSameZone or PreferSameNode; default: no preference."
                     enum:
@@ -347,11 +395,11 @@ spec:
               shards:
                 default: 2
                 description: |-
-                  Number of shards, 1 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. `kubectl scale`, an HPA and KEDA
-                  change this field; the operator never does.
+                  Number of shards, 0 to 1000. With 2 or more, one can fail. With `autoscaling`, it is the minimum. With 0, the pool has
+                  `shardsPerGateway` shards, and none while it has no Gateway. `kubectl scale`, an HPA and KEDA change this field; the operator never does.
                 format: int32
                 maximum: 1000.0
-                minimum: 1.0
+                minimum: 0.0
                 type: integer
               shardsPerGateway:
                 default: 2

@@ -125,6 +125,17 @@ spec:
                 maxLength: 253
                 nullable: true
                 type: string
+              gatewayClasses:
+                description: |-
+                  The GatewayClasses that its Gateways can use, and so its pools; default: all. A Gateway that is served stays where it is when
+                  its class is removed from the list. Needs format level 5.
+                items:
+                  maxLength: 253
+                  minLength: 1
+                  type: string
+                maxItems: 64
+                nullable: true
+                type: array
               hostnames:
                 description: >-
                   DNS names that the tenant owns, with all names below them; at most 64, without
@@ -280,7 +291,7 @@ spec:
               tier:
                 description: |-
                   Shuffle (default): `shardsPerGateway` shards of the pool. Shared: all shards that are not dedicated. Dedicated: `shardsPerGateway`
-                  shards that serve no other tenant.
+                  shards that serve no other tenant. With Shuffle and Dedicated, a busy tenant gets more.
                 enum:
                 - Shuffle
                 - Shared

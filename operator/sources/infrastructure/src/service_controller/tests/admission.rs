@@ -610,7 +610,7 @@ async fn a_slice_gets_the_label_of_its_service_back() {
     let site = Site::start().await;
     for changed in [json!("other"), json!("")] {
         site.edit(SLICES, SLICE, |slice| {
-            slice["metadata"]["labels"][api::SERVICE_NAME_LABEL] = changed
+            slice["metadata"]["labels"][api::SERVICE_NAME_LABEL] = changed;
         });
         pass(1).await;
         let labels = site.fake.get(SLICES, SLICE)["metadata"]["labels"].take();
