@@ -31,6 +31,8 @@ pub struct Changes {
     pub statuses: BTreeSet<ObjectKey>,
     /// Gateways that were translated, with or without a change of their entries, and those whose ListenerSets have changed their ports.
     pub translated_gateways: BTreeSet<GatewayKey>,
+    /// Gateways that must be in another pool. Their entries can be unchanged.
+    pub pools: BTreeSet<GatewayKey>,
     /// Number of translations of ListenerSets.
     pub translated_listener_sets: usize,
 }
@@ -73,6 +75,7 @@ impl Changes {
         self.policy_data.append(&mut later.policy_data);
         self.translated_listener_sets += later.translated_listener_sets;
         self.reservations.append(&mut later.reservations);
+        self.pools.append(&mut later.pools);
         self.statuses.append(&mut later.statuses);
         self.translated_gateways
             .append(&mut later.translated_gateways);
@@ -87,6 +90,7 @@ impl Changes {
             && self.trust_bundles.is_empty()
             && self.policy_data.is_empty()
             && self.reservations.is_empty()
+            && self.pools.is_empty()
             && self.statuses.is_empty()
     }
 }

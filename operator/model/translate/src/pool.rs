@@ -37,6 +37,17 @@ impl ServedAs {
         }
     }
 
+    /// Assumes that a Gateway is served as it is now.
+    pub fn unchanged(view: &Index, gateway: &Gateway) -> Self {
+        Self {
+            front: view
+                .class(&gateway.class_name)
+                .and_then(|class| class.front()),
+            generation: gateway.meta.generation,
+            class: Some(gateway.class_name.clone()),
+        }
+    }
+
     /// Whether the Gateway can stay where it is although its class is refused. With another class, it
     /// must neither get another kind of address, nor lose the policies of its former class.
     pub(crate) fn can_stay(&self, view: &Index, gateway: &Gateway) -> bool {

@@ -175,6 +175,8 @@ struct Update {
     translated_listener_sets: usize,
     /// Gateways that must be translated with all their ListenerSets.
     gateways: BTreeSet<GatewayKey>,
+    /// Gateways that must be in another pool.
+    pools: BTreeSet<GatewayKey>,
     /// Gateways that were translated.
     translated: BTreeSet<GatewayKey>,
     /// Gateways whose owners of hostnames may have changed.
@@ -332,6 +334,7 @@ impl Translation {
             policy_data: self.finish_policy_data(view, &parsed),
             reservations: std::mem::take(&mut self.unowned_names.reservations.changes),
             statuses: update.statuses,
+            pools: update.pools,
             translated_gateways: update.translated,
             translated_listener_sets: update.translated_listener_sets,
         }

@@ -327,7 +327,7 @@ fn outside_a_cluster_a_foreign_pool_is_rejected_and_features_follow_our_own_sche
         "shardway.dev",
         "ShardPool",
         "system",
-        "default",
+        "other",
     ));
     let accepted = of_class(&fixture, types::ACCEPTED);
     check(

@@ -779,7 +779,13 @@ fn check_steps(steps: Vec<(Event, bool, Option<ObjectKey>)>) {
     }
     let changes = translation.update(&index, dirty);
     applied.apply(&translation, changes);
-    let expected = Translation::full_with(&index, settings());
+    // As a new leader does: a Gateway of a refused class stays if it is served.
+    let served = index
+        .gateways()
+        .filter_map(|(key, _)| Some((key.clone(), translation.served_as(key)?)));
+    let mut expected = Translation::with(settings());
+    expected.restore_served(served.collect());
+    expected.update_without_entries(&index, Dirty::all(&index));
     assert_eq!(infrastructure(&translation), infrastructure(&expected));
     let full = results(&expected);
     assert_same("incremental", &results(&translation), &full);

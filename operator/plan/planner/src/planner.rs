@@ -230,8 +230,7 @@ impl Planner {
                 }
             }
         }
-        // The class of a Gateway can name another pool without a change of its entries.
-        for gateway in &changes.translated_gateways {
+        for gateway in &changes.pools {
             if let Some(current) = self.allocator.pool_of(gateway)
                 && self
                     .wanted_pool(gateway)

@@ -95,6 +95,7 @@ impl Drafts {
                 .take(UNCHANGED_MAX)
                 .collect(),
         );
+        neighbourhood.copy_served(versions);
         drafts.sort_by_key(|draft| draft.targets().is_empty());
         let events = drafts
             .into_iter()
@@ -117,7 +118,21 @@ impl Neighbourhood {
     ) -> Self {
         let mut found = Self::empty(versions);
         found.gather(versions, sides, subjects);
+        found.copy_served(versions);
         found
+    }
+
+    fn copy_served(&mut self, versions: &Versions) {
+        let gateways = self
+            .objects
+            .keys()
+            .filter(|key| Kind::of(key) == Some(Kind::Gateway));
+        let served = gateways.filter_map(|key| {
+            let gateway = GatewayKey::new(&key.namespace, &key.name);
+            let served = versions.translation().served_as(&gateway)?;
+            Some((gateway, served))
+        });
+        self.surroundings.served = served.collect();
     }
 
     fn empty(versions: &Versions) -> Self {
@@ -133,6 +148,7 @@ impl Neighbourhood {
                 level: index.level(),
                 auth_headers: index.external_auth_headers(),
                 reservations: versions.translation().reservations().clone(),
+                served: BTreeMap::new(),
                 reads_by_name: index.reads_by_name(),
                 host_rights: index.host_rights().cloned(),
             },
@@ -170,7 +186,7 @@ impl Neighbourhood {
         for fallback in self.fallbacks.iter().filter(|_| has_fallbacks) {
             scratch.index.restore_fallback(Route::clone(fallback));
         }
-        scratch.translate_all();
+        scratch.translate_all(&self.surroundings);
         scratch
     }
 

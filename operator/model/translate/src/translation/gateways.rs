@@ -11,7 +11,6 @@ use super::listener_sets::ListenerSets;
 use super::policy_entries::GatewayPolicies;
 use super::{TranslatedGateway, Translation, Update};
 use crate::gateway::{GatewayOutput, ListenerGroup, translate_gateway};
-use crate::pool::ServedAs;
 use crate::quarantine::guarded;
 use crate::quota::QuotaObject;
 use crate::siblings::{Rank, Siblings};
@@ -87,12 +86,7 @@ impl Translation {
             .refresh(view, &QuotaObject::Gateway(key.clone()));
         let served = match &self.committed_gateways {
             Some(committed) => committed.get(key).cloned(),
-            None => self.gateways.get(key).and_then(|old| {
-                Some(ServedAs::of(
-                    old.output.spec.as_ref()?,
-                    old.output.class.clone(),
-                ))
-            }),
+            None => self.served_as(key),
         };
         let mut cache = std::mem::take(&mut self.cache);
         let none = ListenerSets::default();
@@ -139,6 +133,9 @@ impl Translation {
             }
             (Some(_), None) => _ = update.removed.insert(key.clone()),
             _ => {}
+        }
+        if new.pool.is_some() && old.is_some_and(|old| old.pool != new.pool) {
+            update.pools.insert(key.clone());
         }
         if old.map(|old| &old.attachable) != Some(&new.attachable) {
             update.routes.extend(view.routes_of_gateway(key).cloned());

@@ -60,6 +60,15 @@ impl Translation {
         self.committed_gateways = Some(committed);
     }
 
+    /// How a Gateway is served; `None` if it is not.
+    pub fn served_as(&self, key: &GatewayKey) -> Option<crate::ServedAs> {
+        let output = &self.gateways.get(key)?.output;
+        Some(crate::ServedAs::of(
+            output.spec.as_ref()?,
+            output.class.clone(),
+        ))
+    }
+
     /// The pool of a Gateway; `None` if it must stay where it is.
     pub fn pool(&self, key: &GatewayKey) -> Option<&api::PoolName> {
         self.gateways.get(key)?.output.pool.as_ref()

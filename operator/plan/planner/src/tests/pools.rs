@@ -142,6 +142,14 @@ fn a_gateway_leaves_its_pool_only_after_the_other_one_serves_it() {
 }
 
 #[test]
+fn the_gateways_of_a_class_follow_its_parameters() {
+    let mut world = started(&(two_pools() + &gateway_of("admin", "internal")));
+    world.change(events(&class("internal", "default")));
+    run(&mut world, &[0, 1]);
+    assert_eq!(pools_of(&world, "admin"), [0]);
+}
+
+#[test]
 fn a_missing_pool_never_falls_back_to_another_one() {
     let mut world = started(&(two_pools() + &gateway_of("old", "internal")));
     let typo = class("internal", "intrnal") + &gateway_of("new", "internal");
@@ -167,6 +175,23 @@ fn a_missing_pool_never_falls_back_to_another_one() {
         (pools_of(&world, "new"), refusal(&world, "new")),
         (vec![1], None)
     );
+}
+
+#[test]
+fn drafts_and_comparisons_see_a_gateway_that_stays() {
+    let mut world = started(&(two_pools() + &gateway_of("old", "internal")));
+    world.change(events(&class("internal", "intrnal")));
+    let Event::Apply(draft) = events(&route("shop", "old", "app")).remove(0) else {
+        panic!("no route");
+    };
+    let drafts = operator_versions::neighbourhood::Drafts::of(
+        world.planner.versions(),
+        vec![draft],
+        Vec::new(),
+        &[],
+    );
+    let state = drafts.neighbourhood.translate().state();
+    assert_eq!(state[&key("old")].len(), 2);
 }
 
 #[test]
@@ -239,7 +264,10 @@ fn no_other_pool_gets_the_number_of_a_deleted_one() {
 
 #[test]
 fn an_additional_pool_needs_its_format_level() {
-    let world = World::new(&(two_pools() + &gateway_of("admin", "internal")));
+    let mut world = World::new(&pool("default", 2));
+    lead_at(&mut world, Level(4));
+    world.index = world.committed.revision().0;
+    world.change(events(&(two_pools() + &gateway_of("admin", "internal"))));
     assert!(pools_of(&world, "admin").is_empty());
     let needs_more = world.planner.object_above(Level(4));
     assert_eq!(

@@ -1,11 +1,14 @@
 //! A translation of copies. Nothing that happens in it is committed.
 
+use std::collections::BTreeMap;
+
+use api::{GatewayKey, Kind};
 use api_snapshot::Level;
 use operator_effects::State;
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
 use operator_objects::spec::Event;
-use operator_translate::{Changes, Settings, Translation};
+use operator_translate::{Changes, ServedAs, Settings, Translation};
 
 /// The objects of a [`Neighbourhood`](super::Neighbourhood), with their converted Ingresses and their translation.
 #[derive(Debug)]
@@ -26,6 +29,8 @@ pub(super) struct Surroundings {
     pub(super) level: Level,
     pub(super) auth_headers: api_pool::ExternalAuthHeaders,
     pub(super) reservations: operator_translate::ReservedNames,
+    /// How the copied Gateways are served. They stay if their class is refused.
+    pub(super) served: BTreeMap<GatewayKey, ServedAs>,
     pub(super) reads_by_name: bool,
     pub(super) host_rights: Option<operator_index::HostRights>,
 }
@@ -52,8 +57,19 @@ impl Scratch {
             .update(&mut self.index, &mut Dirty::default());
     }
 
-    pub(super) fn translate_all(&mut self) {
+    pub(super) fn translate_all(&mut self, surroundings: &Surroundings) {
         self.convert_ingresses();
+        let mut served = surroundings.served.clone();
+        // The hosts of Ingresses are not copied. If one only seems served, a comparison errs on the safe side.
+        for (key, gateway) in self.index.gateways() {
+            if self
+                .index
+                .is_derived(&Kind::Gateway.object(&key.namespace, &key.name))
+            {
+                served.insert(key.clone(), ServedAs::unchanged(&self.index, gateway));
+            }
+        }
+        self.translation.restore_served(served);
         self.translation
             .update_without_entries(&self.index, Dirty::all(&self.index));
         let translation = &self.translation;
