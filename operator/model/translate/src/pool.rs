@@ -21,6 +21,8 @@ use crate::tenant::TenantSettings;
 /// How a Gateway has been served so far.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServedAs {
+    /// A Gateway that is created again is a new one.
+    uid: String,
     front: Option<GatewayKey>,
     generation: i64,
     /// `None` if it is not known, because the committed entry lacks it.
@@ -31,6 +33,7 @@ impl ServedAs {
     /// Reads the entry of a Gateway.
     pub fn of(spec: &GatewaySpec, class: Option<String>) -> Self {
         Self {
+            uid: spec.uid.clone(),
             front: spec.sharing.as_ref().and_then(Sharing::front).cloned(),
             generation: spec.generation,
             class,
@@ -40,6 +43,7 @@ impl ServedAs {
     /// Assumes that a Gateway is served as it is now.
     pub fn unchanged(view: &Index, gateway: &Gateway) -> Self {
         Self {
+            uid: gateway.meta.uid.clone(),
             front: view
                 .class(&gateway.class_name)
                 .and_then(|class| class.front()),
@@ -63,7 +67,7 @@ impl ServedAs {
             None if self.generation == gateway.meta.generation => false,
             None => view.classes().any(|(class, _)| has_policies(class)),
         };
-        front == self.front && !loses_policies
+        gateway.meta.uid == self.uid && front == self.front && !loses_policies
     }
 }
 

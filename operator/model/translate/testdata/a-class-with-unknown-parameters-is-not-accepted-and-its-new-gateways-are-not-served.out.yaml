@@ -1,31 +1,10 @@
-gateways:
-  team-a/web:
-    gateway:
-      generation: 1
-      tenant:
-        Namespace: team-a
-      uid: uid-of-web
-    listener http:
-      port: 80
-      protocol: Http
 statuses:
   Gateway team-a/web:
     conditions:
-    - "Accepted=True Accepted @1: all listeners are accepted; the parameters of GatewayClass with-parameters are invalid, so defaults are used"
-    - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
-    listener http:
-      attachedRoutes: 0
-      conditions:
-      - "Accepted=True Accepted @1: the listener is valid"
-      - "ResolvedRefs=True ResolvedRefs @1: all references are resolved"
-      - "Conflicted=False NoConflicts @1: the listener does not conflict with others"
-      servable: true
-      supportedKinds:
-      - HTTPRoute
-      - GRPCRoute
+    - "Accepted=False InvalidParameters @1: GatewayClass with-parameters is not accepted: spec.parametersRef: ConfigMap team-a/parameters of group \"\" is not supported; refer to a ShardPool of group shardway.dev in namespace shardway-system, or remove it"
   GatewayClass with-parameters:
     conditions:
-    - "Accepted=False InvalidParameters @1: spec.parametersRef: ConfigMap team-a/parameters of group \"\" is not supported; remove it. Gateways of this class use default parameters"
+    - "Accepted=False InvalidParameters @1: spec.parametersRef: ConfigMap team-a/parameters of group \"\" is not supported; refer to a ShardPool of group shardway.dev in namespace shardway-system, or remove it"
     - "SupportedVersion=True SupportedVersion @1: objects are validated by the schemas of Gateway API v1.7.1"
     supportedFeatures: >-
       BackendTLSPolicy BackendTLSPolicySANValidation ClusterTrustBundle GRPCRoute

@@ -100,7 +100,7 @@ impl Translation {
             self.maybe_panic(&gateway_object(key));
             translate_gateway(
                 self.parent_context(view, key, is_admitted),
-                served.as_ref().filter(|_| is_admitted),
+                served.as_ref(),
                 sets.accepted,
                 &mut cache,
                 siblings,
