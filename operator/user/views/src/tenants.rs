@@ -117,6 +117,14 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
         .iter()
         .flat_map(own_conditions)
         .filter(|of| of["status"] == "False");
+    let messages = failed.filter_map(|of| Some(of["message"].as_str()?.to_owned()));
+    // The status of a Tenant reports its shortage. A namespace has no status.
+    let pools = allocator.pools().filter(|_| status.is_none());
+    let shortages = pools.filter_map(|(number, pool)| {
+        let shortage = pool.tenants().get(id)?.shortage?;
+        let name = objects.planner.pool_name(number);
+        Some(format!("{shortage} (pool {name})"))
+    });
     let shards = allocator.serving(id);
     TenantRow {
         id: id.to_string(),
@@ -134,7 +142,7 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
         budget: budget.as_ref().map(traffic::budget),
         exhausted_gateways: budget.map_or(0, |of| of.exhausted_gateways),
         rates: traffic::rates(rates(objects, id)),
-        problems: Vec::from_iter(failed.filter_map(|of| Some(of["message"].as_str()?.to_owned()))),
+        problems: messages.chain(shortages).collect(),
     }
 }
 

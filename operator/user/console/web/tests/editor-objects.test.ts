@@ -92,7 +92,7 @@ test('a shard is drained and used again, but the last one is not drained', async
   await inspect(tab, 'drain');
   await dialog.getByRole('button', { name: 'Drain' }).click();
   await button(tab, 'End drain of shard 0').waitFor();
-  assert.match((await up.get<Document>('/documents/ShardPool/shardway-system/shardway')).yaml, /shards: 2\n {2}drainedShards:\n {2}- 0\n/);
+  assert.match((await up.get<Document>('/documents/ShardPool/shardway-system/default')).yaml, /shards: 2\n {2}drainedShards:\n {2}- 0\n/);
 
   await button(tab, 'Drain shard 1').click();
   await shows(dialog, 'last usable shard');

@@ -82,7 +82,7 @@ test('a developer goes from the list of Gateways through the picture to a route'
   await shows(picture.locator('svg text'), '80%');
   await shows(picture.getByRole('list', { name: 'Services' }).getByRole('listitem'), 'shop-v1', '2 endpoints ready');
   await shows(card(tab, 'Problems'), 'Service team-a/missing does not exist');
-  await shows(card(tab, 'Details'), 'team-a-tls', 'expires in', 'Shard 0', 'Shard 1');
+  await shows(card(tab, 'Details'), 'team-a-tls', 'expires in', 'Shard 0', 'Shard 1', /Pool\s*default/);
 
   await picture.getByRole('link', { name: 'shop', exact: true }).click();
   await shows(tab.getByRole('status'), 'Live on 2 of 2 shards');
@@ -104,13 +104,14 @@ test('an administrator sees tenants, shards, and problems', async (t) => {
   const tab = await newTab(t, up.url);
   await open(tab, '/shards');
   for (const shard of ['Shard 0', 'Shard 1']) await shows(row(tab, shard), 'Connected', 'MiB', 'Drain');
+  await shows(card(tab, 'Pool default'), '2 shards', 'Load');
   await shows(card(tab, 'Operator'), 'Leader');
 
   await tab.getByRole('link', { name: /^Problems/ }).click();
   await shows(tab.getByRole('listitem'), 'HTTPRoute team-a/docs', 'Service team-a/missing does not exist');
 
   await tab.getByRole('link', { name: 'Tenants' }).click();
-  await shows(row(tab, 'globex'), 'team-b', /Gateways\s*1\/1/, '1 fully');
+  await shows(row(tab, 'globex'), 'team-b', /Gateways\s*1\/1/, '1 fully', 'Pool default');
   await tab.getByRole('link', { name: 'globex', exact: true }).click();
   await shows(row(tab, 'api'), 'team-b');
   assert.equal(await row(tab, 'web').count(), 0);

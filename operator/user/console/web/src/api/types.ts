@@ -1128,7 +1128,11 @@ size: PoolSize | null,
  */
 revision: number,
 /**
- * Each shard of the pool.
+ * All pools, the main one first. `object` and `size` are those of the main one.
+ */
+pools: Array<PoolPlacement>,
+/**
+ * Each shard of each pool.
  */
 shards: Array<ShardRow>,
 /**
@@ -1137,7 +1141,36 @@ shards: Array<ShardRow>,
 replicas: Array<Replica>, };
 
 /**
- * The size of the pool.
+ * One pool.
+ */
+export type PoolPlacement = {
+/**
+ * The name of its ShardPool; `default` for a folder without one.
+ */
+name: string,
+/**
+ * The ShardPool, whose `spec.drainedShards` drains a shard.
+ */
+object: ObjectRef | null,
+/**
+ * The number of its first shard. Its other shards have the next numbers.
+ */
+firstShard: number,
+/**
+ * `None` until the leader has sized the pool.
+ */
+size: PoolSize | null,
+/**
+ * The number of its Gateways.
+ */
+gateways: number,
+/**
+ * The zones of its usable shards.
+ */
+zones: Array<string>, };
+
+/**
+ * The size of a pool.
  */
 export type PoolSize = {
 /**
@@ -1779,6 +1812,10 @@ export type ShardRow = {
  * Its number.
  */
 shard: number,
+/**
+ * The name of its pool.
+ */
+pool: string,
 /**
  * Whether it reports.
  */

@@ -1,14 +1,15 @@
 <!-- Drains a shard after a confirmation, or ends its drain. Like `shardway drain`, it also changes a ShardPool that Helm or Argo CD manages. -->
 <script lang="ts">
   import { api, ApiError } from '../api/client';
-  import type { Pool, ShardRow } from '../api/types';
+  import type { ShardRow } from '../api/types';
+  import type { ShardPool } from '../parts/pools';
   import Button from '../ui/Button.svelte';
   import Dialog from '../ui/Dialog.svelte';
   import Notice from '../ui/Notice.svelte';
   import { drainedIn, drainEdit, remaining } from './model/drain';
   import { t } from './texts';
 
-  let { pool, shard, onchange }: { pool: Pool; shard: ShardRow; onchange: () => void } = $props();
+  let { pool, shard, onchange }: { pool: ShardPool; shard: ShardRow; onchange: () => void } = $props();
   /** Somebody else can undo a change before the row shows it. */
   const PENDING_MAX_MS = 30_000;
   let open = $state(false);
@@ -72,7 +73,7 @@
     <p>{t.drain.moves(shard.gateways, targets)}</p>
     <p class="muted">{t.drain.text}</p>
     {#if targets.length === 1}<Notice tone="warn">{t.drain.single}</Notice>{/if}
-    {#if !pool.object}<p class="small muted">{t.drain.createsPool}</p>{/if}
+    {#if !pool.object}<p class="small muted">{t.drain.createsPool(pool.name)}</p>{/if}
   {:else}
     <p>{t.drain.undoText}</p>
   {/if}

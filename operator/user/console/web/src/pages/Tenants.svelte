@@ -11,6 +11,7 @@
   import { listQuery } from '../parts/listQuery';
   import MessagesRow from '../parts/MessagesRow.svelte';
   import PagedList from '../parts/PagedList.svelte';
+  import { placesOf, poolsOf } from '../parts/pools';
   import RatesCell from '../parts/RatesCell.svelte';
   import Button from '../ui/Button.svelte';
   import EmptyState from '../ui/EmptyState.svelte';
@@ -19,6 +20,7 @@
   import PageHeader from '../ui/PageHeader.svelte';
 
   const list = live(() => api.tenants(listQuery()));
+  const pools = live(() => api.pool().then(poolsOf));
 
   /** A newer server can send a name that the dictionary lacks. */
   const translated = (texts: Record<string, string>, name: string) => texts[name] ?? name;
@@ -88,6 +90,10 @@
             <td data-label={t.nav.shards}>
               <span class="truncate" title={row.shards.join(', ')}>{row.shards.join(', ') || '–'}</span>
               <span class="small muted">{translated(t.tiers, row.tier)}</span>
+              {#each placesOf(pools.data ?? [], row.shards) as place, index (index)}
+                <div class="small muted wrap">{t.shards.poolNamed(place.name)}</div>
+                {#if place.zones.length}<div class="small muted wrap">{t.shards.zones(place.zones.length, listed(place.zones))}</div>{/if}
+              {/each}
             </td>
             <td data-label={t.tenants.blastRadius}>
               <div>{t.tenants.fully(count(row.tenantsOnAllShards))}</div>

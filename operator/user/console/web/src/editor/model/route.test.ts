@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Pool } from '../../api/types';
+import { poolsOf, type ShardPool } from '../../parts/pools';
 import { is } from './checks';
 import { drainEdit, remaining } from './drain';
 import { controlFor, fieldOf, pathOf } from './fields';
@@ -194,12 +195,27 @@ test('each template is YAML, also with names that need quotes', () => {
 
 test('a drain creates the ShardPool of a folder, and counts only usable shards', () => {
   const shards = (['connected', 'connected', 'silent'] as const).map((state, shard) => ({ shard, state, drained: false }));
-  const pool = { object: null, shards } as Pool;
+  const pool = { name: 'default', object: null, shards } as ShardPool;
   const { object, yaml } = drainEdit(pool, null, 1, true);
+  expect(object.name).toBe('default');
   expect(at(read(yaml ?? ''), ['spec'])).toEqual({ shards: 3, drainedShards: [1] });
   const stored = { object, yaml: yaml ?? '', version: '1', managedBy: null, readOnly: null, file: null };
   expect(at(read(drainEdit(pool, stored, 1, false).yaml ?? ''), ['spec', 'drainedShards'])).toEqual([]);
   expect([remaining(pool, 0).length, remaining(pool, 0, [1]).length]).toEqual([1, 0]);
+});
+
+test('a drain stays in its pool, whose ShardPool can name a shard by its number or its position', () => {
+  const shards = [0, 1, 1000, 1001, 1002].map((shard) => ({ shard, state: 'connected', drained: false }));
+  const [main, internal] = poolsOf({ pools: [{ firstShard: 0 }, { firstShard: 1000 }], shards } as Pool) as [ShardPool, ShardPool];
+  const targets = (drained: number[]) => remaining(internal, 1000, drained).map(({ shard }) => shard);
+  expect([targets([]), targets([1]), targets([1, 1002])]).toEqual([[1001, 1002], [1002], []]);
+  expect(at(read(drainEdit(main, null, 0, true).yaml ?? ''), ['spec', 'shards'])).toBe(2);
+
+  const object = { kind: 'ShardPool', namespace: 'shardway-system', name: 'internal' };
+  const stored = { object, yaml: 'spec:\n  drainedShards: [1]\n', version: '1', managedBy: null, readOnly: null, file: null };
+  const after = (shard: number, drain: boolean) =>
+    at(read(drainEdit(internal, stored, shard, drain).yaml ?? ''), ['spec', 'drainedShards']);
+  expect([after(1002, true), after(1001, true), after(1001, false)]).toEqual([[1, 1002], [1001], []]);
 });
 
 test.each([

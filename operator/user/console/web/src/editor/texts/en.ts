@@ -415,7 +415,7 @@ export const en = {
     tier: 'Tier',
     tiers: {
       Shuffle: 'A few shards, in a combination that few other tenants have.',
-      Shared: 'All shards that are not dedicated to a tenant.',
+      Shared: 'All shards of a pool that are not dedicated to a tenant.',
       Dedicated: 'Shards that serve no other tenant.',
     },
     hostnames: {
@@ -448,14 +448,14 @@ export const en = {
     title: (shard: number) => `Drain shard ${shard}?`,
     undoTitle: (shard: number) => `End the drain of shard ${shard}?`,
     moves: (gateways: number, shards: number[]): string => {
-      const target = shards.length === 1 ? `shard ${shards[0]}` : `the ${shards.length} other shards`;
+      const target = shards.length === 1 ? `shard ${shards[0]}` : `the ${shards.length} other shards of its pool`;
       return gateways === 0 ? 'It has no Gateway now, and will get none.' : `Its ${count(gateways, 'Gateway')} will move to ${target}.`;
     },
     text: 'The new shard serves each Gateway before this one stops. HTTP clients are asked to reconnect. The process keeps running, and you can end the drain at any time.',
-    single: 'Only one shard will remain. If it fails, all Gateways are down.',
-    createsPool: 'This adds the ShardPool shardway-system/shardway to the folder.',
+    single: 'Only one shard of this pool will remain. If it fails, all Gateways of the pool are down.',
+    createsPool: (name: string) => `This adds the ShardPool ${name} to the folder.`,
     undoText: 'The shard can get Gateways again.',
-    last: 'This is the last usable shard',
+    last: 'This is the last usable shard of its pool',
     lastText: 'No other shard could take its Gateways. Add a shard, or end another drain first.',
     failed: 'The ShardPool was not changed',
     conflict: 'Someone else is changing it. Try again.',

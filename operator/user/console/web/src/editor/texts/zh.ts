@@ -396,7 +396,7 @@ export const zh: typeof en = {
     tier: '隔离级别',
     tiers: {
       Shuffle: '使用少数几个分片，其组合很少与其他租户相同。',
-      Shared: '使用所有非专属的分片。',
+      Shared: '使用分片池中所有非专属的分片。',
       Dedicated: '使用不服务其他租户的专属分片。',
     },
     hostnames: { label: '域名', item: '域名', add: '添加域名', hint: '其他租户不能使用这些域名及其子域名。' },
@@ -424,14 +424,14 @@ export const zh: typeof en = {
     title: (shard) => `排空分片 ${shard}？`,
     undoTitle: (shard) => `结束排空分片 ${shard}？`,
     moves: (gateways, shards) => {
-      const target = shards.length === 1 ? `分片 ${shards[0]}` : `其余 ${shards.length} 个分片`;
+      const target = shards.length === 1 ? `分片 ${shards[0]}` : `同一分片池的其余 ${shards.length} 个分片`;
       return gateways === 0 ? '它目前没有网关，之后也不会再分配到网关。' : `它的 ${gateways} 个网关将迁移到${target}。`;
     },
     text: '新分片先接管每个网关，此分片才停止服务。HTTP 客户端会被要求重新连接。进程继续运行，你可以随时结束排空。',
-    single: '之后只剩一个分片。它一旦故障，所有网关都将不可用。',
-    createsPool: '这会在目录中添加 ShardPool shardway-system/shardway。',
+    single: '之后此分片池只剩一个分片。它一旦故障，池中所有网关都将不可用。',
+    createsPool: (name) => `这会在目录中添加 ShardPool ${name}。`,
     undoText: '该分片将可以重新承载网关。',
-    last: '这是最后一个可用的分片',
+    last: '这是所在分片池中最后一个可用的分片',
     lastText: '没有其他分片可以接管它的网关。请先添加分片，或结束其他分片的排空。',
     failed: '未能修改 ShardPool',
     conflict: '其他人正在修改它，请重试。',

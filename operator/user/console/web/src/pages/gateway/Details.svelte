@@ -1,13 +1,15 @@
-<!-- The addresses, certificates, shards and policies of a Gateway. -->
+<!-- The addresses, certificates, shards, pool and policies of a Gateway. -->
 <script lang="ts">
   import type { GatewayDetail } from '../../api/types';
   import { objectKey } from '../../app/links';
+  import { session } from '../../app/session.svelte';
   import { t } from '../../i18n';
   import Expiry from '../../parts/Expiry.svelte';
   import ObjectLink from '../../parts/ObjectLink.svelte';
   import Policies from '../../parts/Policies.svelte';
   import Card from '../../ui/Card.svelte';
   import CopyButton from '../../ui/CopyButton.svelte';
+  import Places from './Places.svelte';
 
   let { detail }: { detail: GatewayDetail } = $props();
 
@@ -47,6 +49,7 @@
             {t.common.none}
           </span>{/each}
       </dd>
+      {#if session.value.admin}<Places shards={detail.shards} />{/if}
       <dt>{t.gateway.policies}</dt>
       <dd><Policies policies={detail.policies} within={row.object.namespace} /></dd>
     {/if}
