@@ -115,8 +115,8 @@ tests:
 - name: ShardMissing, critical
   interval: 1m
   input_series:
-  - {series: 'shardway_pool_target_shards', values: '4x60'}
-  - {series: 'shardway_pool_reporting_shards', values: '3x19 2x19 3x19'}
+  - {series: 'shardway_pool_shards{pool="default", state="target"}', values: '4x60'}
+  - {series: 'shardway_pool_shards{pool="default", state="reporting"}', values: '3x19 2x19 3x19'}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="critical"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="critical"})', exp_samples: [{value: 1}]}
@@ -124,12 +124,32 @@ tests:
 - name: ShardMissing, warning
   interval: 1m
   input_series:
-  - {series: 'shardway_pool_target_shards', values: '4x60'}
-  - {series: 'shardway_pool_reporting_shards', values: '4x19 3x19 4x19'}
+  - {series: 'shardway_pool_shards{pool="default", state="target"}', values: '4x60'}
+  - {series: 'shardway_pool_shards{pool="default", state="reporting"}', values: '4x19 3x19 4x19'}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayShardMissing", severity="warning"})', exp_samples: []}
+- name: ShardMissing, a small pool is down while a large one has spare shards
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_shards{pool="default", state="target"}', values: '20x60'}
+  - {series: 'shardway_pool_shards{pool="default", state="reporting"}', values: '22x60'}
+  - {series: 'shardway_pool_shards{pool="internal", state="target"}', values: '2x60'}
+  - {series: 'shardway_pool_shards{pool="internal", state="reporting"}', values: '2x19 0x19 2x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: []}
+  - {eval_time: 25m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: [{labels: '{pool="internal", severity="critical"}', value: 1}]}
+  - {eval_time: 35m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: [{labels: '{pool="internal", severity="critical"}', value: 1}, {labels: '{pool="internal", severity="warning"}', value: 1}]}
+  - {eval_time: 45m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: []}
+- name: ShardMissing, a pool is at zero until it gets a Gateway, and then does not start
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_shards{pool="default", state="target"}', values: '0x19 2x40'}
+  - {series: 'shardway_pool_shards{pool="default", state="reporting"}', values: '0x60'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: []}
+  - {eval_time: 25m, expr: 'count by (pool, severity) (ALERTS{alertstate="firing", alertname="ShardwayShardMissing"})', exp_samples: [{labels: '{pool="default", severity="critical"}', value: 1}]}
 - name: ShardCutOff, warning
   interval: 1m
   input_series:
@@ -178,6 +198,33 @@ tests:
   - {eval_time: 20m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: []}
   - {eval_time: 35m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: [{value: 1}]}
   - {eval_time: 45m, expr: 'count(ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated", severity="warning"})', exp_samples: []}
+- name: PoolSaturated, the tables of one pool
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_utilization_ratio{pool="default", resource="memory"}', values: '0.1x60'}
+  - {series: 'shardway_pool_utilization_ratio{pool="internal", resource="memory"}', values: '0.8x19 0.95x19 0.8x19'}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated"})', exp_samples: [{labels: '{pool="internal", resource="memory"}', value: 1}]}
+  - {eval_time: 45m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayPoolSaturated"})', exp_samples: []}
+- name: TenantsLackCapacity, warning
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_limited_tenants{pool="default", resource="cpu"}', values: '0x9 1x2 0x47'}
+  - {series: 'shardway_pool_limited_tenants{pool="internal", resource="connections"}', values: '0x19 1x19 0x19'}
+  promql_expr_test:
+  - {eval_time: 12m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayTenantsLackCapacity"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayTenantsLackCapacity"})', exp_samples: [{labels: '{pool="internal", resource="connections"}', value: 1}]}
+  - {eval_time: 45m, expr: 'count by (pool, resource) (ALERTS{alertstate="firing", alertname="ShardwayTenantsLackCapacity"})', exp_samples: []}
+- name: TenantsInOneZone, only if the repair does not end
+  interval: 1m
+  input_series:
+  - {series: 'shardway_pool_single_zone_tenants{pool="default"}', values: '20-1x20 0x40'}
+  - {series: 'shardway_pool_single_zone_tenants{pool="internal"}', values: '1x39 0x20'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'count by (pool) (ALERTS{alertstate="firing", alertname="ShardwayTenantsInOneZone"})', exp_samples: []}
+  - {eval_time: 35m, expr: 'count by (pool) (ALERTS{alertstate="firing", alertname="ShardwayTenantsInOneZone"})', exp_samples: [{labels: '{pool="internal"}', value: 1}]}
+  - {eval_time: 45m, expr: 'count by (pool) (ALERTS{alertstate="firing", alertname="ShardwayTenantsInOneZone"})', exp_samples: []}
 - name: PoolSaturated, critical
   interval: 1m
   input_series:

@@ -11,6 +11,14 @@ pub(crate) struct Alert<'a> {
     pub(crate) summary: &'a str,
 }
 
+/// The query for the missing shards of each pool that has some. A sum over all pools would hide the
+/// outage of a small one, and a pool that is scaled to zero has none missing.
+macro_rules! missing_shards {
+    () => {
+        r#"max by (pool) (shardway_pool_shards{state="target"} - ignoring (state) shardway_pool_shards{state="reporting"}) > 0"#
+    };
+}
+
 pub(crate) const ALERTS: &[Alert<'_>] = &[
     Alert {
         name: "ShardwayRolloutStuck",
@@ -42,15 +50,19 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
         name: "ShardwayShardMissing",
         severity: "critical",
         pending: "2m",
-        query: "max(shardway_pool_target_shards - shardway_pool_reporting_shards) >= max(shardway_pool_target_shards) / 2",
-        summary: "Half of the pool or more does not report; missing shards: {{ $value }}",
+        query: concat!(
+            "(",
+            missing_shards!(),
+            r#") >= max by (pool) (shardway_pool_shards{state="target"}) / 2"#
+        ),
+        summary: "Half of pool {{ $labels.pool }} or more does not report; missing shards: {{ $value }}",
     },
     Alert {
         name: "ShardwayShardMissing",
         severity: "warning",
         pending: "10m",
-        query: "max(shardway_pool_target_shards - shardway_pool_reporting_shards) > 0",
-        summary: "Shards that do not report: {{ $value }}",
+        query: missing_shards!(),
+        summary: "Shards of pool {{ $labels.pool }} that do not report: {{ $value }}",
     },
     Alert {
         name: "ShardwayShardCutOff",
@@ -89,10 +101,32 @@ pub(crate) const ALERTS: &[Alert<'_>] = &[
     },
     Alert {
         name: "ShardwayPoolSaturated",
+        severity: "warning",
+        pending: "5m",
+        query: r#"max by (pool, resource) (shardway_pool_utilization_ratio{resource!="cpu"}) > 0.9"#,
+        summary: "The shards of pool {{ $labels.pool }} use {{ $value | humanizePercentage }} of their capacity for {{ $labels.resource }}",
+    },
+    Alert {
+        name: "ShardwayPoolSaturated",
         severity: "critical",
         pending: "5m",
         query: r#"count(sum by (tenant) (rate(shardway_proxy_request_faults_total{fault="platform"}[2m])) > 0) > 1"#,
         summary: "Full shards refuse requests of {{ $value }} tenants",
+    },
+    Alert {
+        name: "ShardwayTenantsLackCapacity",
+        severity: "warning",
+        pending: "5m",
+        query: "max by (pool, resource) (shardway_pool_limited_tenants) > 0",
+        summary: "Tenants of pool {{ $labels.pool }} that lack {{ $labels.resource }} and cannot get more shards: {{ $value }}",
+    },
+    Alert {
+        name: "ShardwayTenantsInOneZone",
+        severity: "warning",
+        // The leader repairs the spread by itself, but only for some tenants at a time.
+        pending: "30m",
+        query: "max by (pool) (shardway_pool_single_zone_tenants) > 0",
+        summary: "Tenants of pool {{ $labels.pool }} with all shards in one zone: {{ $value }}",
     },
     Alert {
         name: "ShardwayPortsExhausted",

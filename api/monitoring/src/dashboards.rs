@@ -29,7 +29,7 @@ const SLO: Dashboard = Dashboard {
         ],
         &[
             Panel { title: "Firing alerts", chart: Table, unit: Number, queries: &[
-                ("", r#"count by (alertname, severity, gateway) (ALERTS{alertname=~"Shardway.*", alertstate="firing"}) or on () vector(0)"#),
+                ("", r#"count by (alertname, severity, gateway, pool) (ALERTS{alertname=~"Shardway.*", alertstate="firing"}) or on () vector(0)"#),
             ] },
             Panel { title: "Remaining budget of 30 days: the worst Gateways", chart: Table, unit: Ratio, queries: &[
                 ("", "sort(bottomk(20, min by (gateway, sli) (shardway_slo_gateway_budget_remaining_ratio)))"),
@@ -110,6 +110,21 @@ const TENANT: Dashboard = Dashboard {
     ],
 };
 
+/// The query for the sum of a series of the shards, by pool and zone.
+///
+/// The name of a shard is at the end of `instance` with `up` and OTLP, and of `pod` in a scrape of
+/// pods. `topk` leaves one match while Prometheus has the series of two leaders.
+macro_rules! by_pool_and_zone {
+    ($series:literal) => {
+        concat!(
+            "sum by (pool, zone) (sum by (shard) (label_replace(label_replace(",
+            $series,
+            r#", "shard", "$1", "instance", ".*(shard-[0-9]+)"), "shard", "$1", "pod", ".*(shard-[0-9]+)"))"#,
+            " * on (shard) group_left (pool, zone) topk by (shard) (1, shardway_pool_shard_info))"
+        )
+    };
+}
+
 #[rustfmt::skip] // a table
 const SHARDS: Dashboard = Dashboard {
     name: "shards",
@@ -120,8 +135,8 @@ const SHARDS: Dashboard = Dashboard {
             Panel { title: "Shards that report", chart: Stat, unit: Number, queries: &[
                 ("", "max(shardway_pool_reporting_shards)"),
             ] },
-            Panel { title: "Size of the pool", chart: Stat, unit: Number, queries: &[
-                ("", "max(shardway_pool_target_shards)"),
+            Panel { title: "Pools with missing shards", chart: Stat, unit: Number, queries: &[
+                ("", r#"sum(max by (pool) (shardway_pool_shards{state="target"} > bool ignoring (state) shardway_pool_shards{state="reporting"}))"#),
             ] },
             Panel { title: "CPU of the busiest shard", chart: Stat, unit: Ratio, queries: &[
                 ("", "max(shardway_pool_busiest_shard_ratio)"),
@@ -130,6 +145,40 @@ const SHARDS: Dashboard = Dashboard {
                 ("", "max(shardway_distribute_fenced)"),
             ] },
         ],
+        &[
+            Panel { title: "Shards of each pool", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{state}}", "max by (pool, state) (shardway_pool_shards)"),
+            ] },
+            Panel { title: "Utilization of each pool", chart: Lines, unit: Ratio, queries: &[
+                ("{{pool}} {{resource}}", "max by (pool, resource) (shardway_pool_utilization_ratio)"),
+            ] },
+            Panel { title: "Gateways of each pool", chart: Lines, unit: Number, queries: &[
+                ("{{pool}}", "max by (pool) (shardway_pool_gateways)"),
+            ] },
+        ],
+        &[
+            Panel { title: "Tenants that lack capacity", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{resource}}", "max by (pool, resource) (shardway_pool_limited_tenants)"),
+            ] },
+            Panel { title: "Tenants with all shards in one zone", chart: Lines, unit: Number, queries: &[
+                ("{{pool}}", "max by (pool) (shardway_pool_single_zone_tenants)"),
+            ] },
+            Panel { title: "Automatic moves of tenants per minute, by cause", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{cause}}", "60 * sum by (pool, cause) (rate(shardway_pool_repairs_total[$rate]))"),
+            ] },
+        ],
+        &[
+            Panel { title: "Shards, by pool and zone", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{zone}}", "count by (pool, zone) (topk by (shard) (1, shardway_pool_shard_info))"),
+            ] },
+            Panel { title: "Requests per second, by pool and zone", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{zone}}", by_pool_and_zone!("rate(shardway_proxy_requests_total[$rate])")),
+            ] },
+            Panel { title: "Client connections, by pool and zone", chart: Lines, unit: Number, queries: &[
+                ("{{pool}} {{zone}}", by_pool_and_zone!("shardway_proxy_connections_active")),
+            ] },
+        ],
+        // Without a join, these panels also work while no operator leads.
         &[
             Panel { title: "Requests per second", chart: Lines, unit: Number, queries: &[
                 ("{{instance}}", "sum by (instance) (rate(shardway_proxy_requests_total[$rate]))"),

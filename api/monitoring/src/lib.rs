@@ -13,6 +13,7 @@
 //! - The number of rules does not depend on the number of tenants.
 //!
 //! It deliberately does not know how Prometheus finds the processes: queries need only the label `instance`.
+//! Those by pool and zone also need the name of the shard, in `instance` or in `pod`.
 
 mod alerts;
 mod dashboards;

@@ -100,18 +100,18 @@ groups:
       summary: 'No replica of the operator leads, so no change takes effect'
       runbook_url: runbooks/ShardwayNoLeader.md
   - alert: ShardwayShardMissing
-    expr: 'max(shardway_pool_target_shards - shardway_pool_reporting_shards) >= max(shardway_pool_target_shards) / 2'
+    expr: '(max by (pool) (shardway_pool_shards{state="target"} - ignoring (state) shardway_pool_shards{state="reporting"}) > 0) >= max by (pool) (shardway_pool_shards{state="target"}) / 2'
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: 'Half of the pool or more does not report; missing shards: {{ $value }}'
+      summary: 'Half of pool {{ $labels.pool }} or more does not report; missing shards: {{ $value }}'
       runbook_url: runbooks/ShardwayShardMissing.md
   - alert: ShardwayShardMissing
-    expr: 'max(shardway_pool_target_shards - shardway_pool_reporting_shards) > 0'
+    expr: 'max by (pool) (shardway_pool_shards{state="target"} - ignoring (state) shardway_pool_shards{state="reporting"}) > 0'
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: 'Shards that do not report: {{ $value }}'
+      summary: 'Shards of pool {{ $labels.pool }} that do not report: {{ $value }}'
       runbook_url: runbooks/ShardwayShardMissing.md
   - alert: ShardwayShardCutOff
     expr: 'shardway_proxy_stream_connected == 0 or shardway_proxy_state_age_seconds > 10'
@@ -149,12 +149,33 @@ groups:
       summary: 'A shard needs {{ $value | humanizePercentage }} of its CPU'
       runbook_url: runbooks/ShardwayPoolSaturated.md
   - alert: ShardwayPoolSaturated
+    expr: 'max by (pool, resource) (shardway_pool_utilization_ratio{resource!="cpu"}) > 0.9'
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The shards of pool {{ $labels.pool }} use {{ $value | humanizePercentage }} of their capacity for {{ $labels.resource }}'
+      runbook_url: runbooks/ShardwayPoolSaturated.md
+  - alert: ShardwayPoolSaturated
     expr: 'count(sum by (tenant) (rate(shardway_proxy_request_faults_total{fault="platform"}[2m])) > 0) > 1'
     for: 5m
     labels: {severity: critical}
     annotations:
       summary: 'Full shards refuse requests of {{ $value }} tenants'
       runbook_url: runbooks/ShardwayPoolSaturated.md
+  - alert: ShardwayTenantsLackCapacity
+    expr: 'max by (pool, resource) (shardway_pool_limited_tenants) > 0'
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Tenants of pool {{ $labels.pool }} that lack {{ $labels.resource }} and cannot get more shards: {{ $value }}'
+      runbook_url: runbooks/ShardwayTenantsLackCapacity.md
+  - alert: ShardwayTenantsInOneZone
+    expr: 'max by (pool) (shardway_pool_single_zone_tenants) > 0'
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Tenants of pool {{ $labels.pool }} with all shards in one zone: {{ $value }}'
+      runbook_url: runbooks/ShardwayTenantsInOneZone.md
   - alert: ShardwayPortsExhausted
     expr: 'max(shardway_gateways_not_placed) > 0'
     for: 5m

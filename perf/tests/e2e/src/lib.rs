@@ -107,10 +107,23 @@ impl Up {
         data: Option<PathBuf>,
         variables: Vec<(&'static str, String)>,
     ) -> Self {
+        Self::start_at_with_flags(name, data, variables, &[])
+    }
+
+    /// Like [`Up::start_at`], with further flags of `up`.
+    pub fn start_at_with_flags(
+        name: &str,
+        data: Option<PathBuf>,
+        variables: Vec<(&'static str, String)>,
+        flags: &'static [&'static str],
+    ) -> Self {
         let files = fs::read_dir(example(name))
             .unwrap()
             .map(|entry| entry.unwrap().path());
-        Self::start_with_copies(&Vec::from_iter(files), data, variables)
+        let mut up = Self::new(&Vec::from_iter(files), data, variables);
+        up.flags = flags;
+        up.run();
+        up
     }
 
     /// Starts `up` with copies of these files.

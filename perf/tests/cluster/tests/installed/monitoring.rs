@@ -104,6 +104,8 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
             "TelemetryDropped",
             "DiskFull",
             "PoolSaturated",
+            "TenantsLackCapacity",
+            "TenantsInOneZone",
         ],
         "Diagnosis",
     );
@@ -126,7 +128,13 @@ pub(crate) fn the_commands_of_the_runbooks_work(cluster: &Cluster, root: &Path) 
     wait_for_shards("2");
 
     run(
-        &["AuthorityExpires", "PoolSaturated", "PortsExhausted"],
+        &[
+            "AuthorityExpires",
+            "PoolSaturated",
+            "PortsExhausted",
+            "TenantsLackCapacity",
+            "TenantsInOneZone",
+        ],
         "Mitigation",
     );
     wait_for_shards("3");
@@ -146,7 +154,7 @@ fn run_section(cluster: &Cluster, root: &Path, page: &str, section: &str) {
     let folder = tempfile::tempdir().unwrap();
     for command in commands {
         let script = format!(
-            "PATH={}:$PATH NS={NAMESPACE} POD={SHARD} SHARDS=3 GATEWAY=team-b/api; cd {}; {command}",
+            "PATH={}:$PATH NS={NAMESPACE} POOL=default POD={SHARD} SHARDS=3 GATEWAY=team-b/api; cd {}; {command}",
             cluster.bin().display(),
             folder.path().display()
         );

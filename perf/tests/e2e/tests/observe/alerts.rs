@@ -107,6 +107,53 @@ fn more_load_than_capacity() {
     up.all_resolve();
 }
 
+#[test]
+#[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
+fn a_tenant_that_saturates_all_shards_of_a_fixed_pool() {
+    const SHORTAGE: &str = "its shards lack CPU, and it cannot get more of them; raise spec.shards";
+    let up = Observed::start_with(None, &[("SHARDWAY_CPU_MILLIS_MAX", "20")]);
+    let admin = up.operator().unwrap()["admin"].as_str().unwrap().to_owned();
+    let load = || drop(up.request("/bytes/1?[1-2000]", "--parallel"));
+    // The shortage must last while the commands of the runbook run.
+    std::thread::scope(|scope| {
+        let checks = scope.spawn(|| {
+            let diagnosis = up.fires("ShardwayTenantsLackCapacity");
+            let problem = format!("namespace/team-b in pool default: {SHORTAGE}");
+            assert!(diagnosis.contains(&problem), "{diagnosis}");
+            // The console's list has it too, although no Tenant has a status with it.
+            let tenant =
+                |name| up.shell(&format!("curl -s 'http://{admin}/api/v1/tenants?q={name}'"));
+            assert!(tenant("team-b").contains(SHORTAGE));
+            assert!(!tenant("team-a").contains(SHORTAGE));
+        });
+        while !checks.is_finished() {
+            load();
+        }
+    });
+    up.all_resolve();
+}
+
+/// Two tenants have two shards each, and only one of the four shards is in the second zone.
+#[test]
+#[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
+fn a_zone_with_too_few_shards() {
+    let zone = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&zone, "a").unwrap();
+    let variables = [("SHARDWAY_ZONE_FILE", zone.path().to_str().unwrap())];
+    let up = Observed::start_with_flags(None, &variables, &["--shards", "4"]);
+    let tenant = "apiVersion: shardway.dev/v1alpha1\nkind: Tenant\nmetadata: {name: a}\nspec: {tier: Dedicated, namespaces: {matchLabels: {kubernetes.io/metadata.name: team-a}}}\n";
+    fs::write(up.folder.join("tenant.yaml"), tenant).unwrap();
+    up.wait_for_data(r#"count(shardway_pool_shard_info{zone="a"}) == 4"#);
+    // A shard reads its zone only once.
+    fs::write(&zone, "b").unwrap();
+    up.signal("TERM", "--id 3");
+    let diagnosis = up.fires("ShardwayTenantsInOneZone");
+    assert!(diagnosis.contains("Dedicated"), "{diagnosis}");
+    up.signal("TERM", "--id 2");
+    up.wait_for_data(r#"count(shardway_pool_shard_info{zone="b"}) == 2"#);
+    up.all_resolve();
+}
+
 /// Addresses, because the sockets for all target ports would exceed the usual limit of open files.
 #[test]
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]

@@ -13,6 +13,8 @@ const ALERT_TIMEOUT: Duration = Duration::from_secs(120);
 pub(crate) struct Observed {
     up: Up,
     api: String,
+    /// The number of the operator and the shards.
+    targets: usize,
 }
 
 impl Deref for Observed {
@@ -29,6 +31,14 @@ impl Observed {
     }
 
     pub(crate) fn start_with(data: Option<PathBuf>, variables: &[(&'static str, &str)]) -> Self {
+        Self::start_with_flags(data, variables, &[])
+    }
+
+    pub(crate) fn start_with_flags(
+        data: Option<PathBuf>,
+        variables: &[(&'static str, &str)],
+        flags: &'static [&'static str],
+    ) -> Self {
         let defaults = [
             ("SHARDWAY_OBSERVE", "true"),
             ("SHARDWAY_OBSERVE_SPEEDUP", "60"),
@@ -36,21 +46,24 @@ impl Observed {
             ("SHARDWAY_PREPARE_DEADLINE_MS", "500"),
         ];
         let variables = defaults.iter().chain(variables);
-        let up = Up::start_at(
+        let up = Up::start_at_with_flags(
             "quickstart",
             data,
             variables
                 .map(|(name, value)| (*name, (*value).to_owned()))
                 .collect(),
+            flags,
         );
+        let targets = 1 + up.children("--target-address").len();
         let (address, port, _) = up.binding("team-b", "api", 8080);
         let observed = Self {
             up,
             api: format!("http://{address}:{port}"),
+            targets,
         };
-        observed.wait_for_data(
-            "count(up == 1) == 3 and on () shardway:objective:ratio and on () absent(ALERTS{alertname!='ShardwayDiskFull'})",
-        );
+        observed.wait_for_data(&format!(
+            "count(up == 1) == {targets} and on () shardway:objective:ratio and on () absent(ALERTS{{alertname!='ShardwayDiskFull'}})",
+        ));
         observed
     }
 
@@ -165,9 +178,10 @@ impl Observed {
     /// Except for that about the disk, because the disk of this machine can really be full.
     pub(crate) fn all_resolve(&self) {
         let began = Instant::now();
-        self.wait_for_data(
-            "count(up == 1) == 3 and on () absent(ALERTS{alertname!='ShardwayDiskFull'})",
-        );
+        self.wait_for_data(&format!(
+            "count(up == 1) == {} and on () absent(ALERTS{{alertname!='ShardwayDiskFull'}})",
+            self.targets
+        ));
         eprintln!("  no alert after {:.1?}", began.elapsed());
     }
 
