@@ -8,7 +8,7 @@ use crate::name::hash;
 
 /// Shows the operator that the object must be written again, also when a field must be removed, without `managedFields`.
 ///
-/// - Annotation on: Service and EndpointSlices of a Gateway; StatefulSet and headless Service of the shards
+/// - Annotation on: Service and EndpointSlices of a Gateway; the objects that the operator creates for a pool
 /// - Set by: Shardway
 /// - Value: a hash of the object that was applied last
 const APPLIED: &str = "shardway.dev/applied";
@@ -78,15 +78,15 @@ fn contains(current: &Value, desired: &Value) -> bool {
                     "ownerReferences" => contains_each(current, value),
                     // The API server changes the notation of quantities. The hash detects our own changes.
                     "resources" => true,
+                    // The API server can add a second IP family and a second cluster IP.
+                    "ipFamilies" | "clusterIPs" => (current.as_array().zip(value.as_array()))
+                        .is_some_and(|(current, desired)| current.starts_with(desired)),
                     _ => contains(current, value),
                 }
             })
         }),
         (Value::Array(current), Value::Array(desired)) => {
-            // The API server can add a second IP family and a second cluster IP.
-            let can_grow = desired.iter().all(Value::is_string);
-            let same_length = current.len() == desired.len();
-            (same_length || can_grow && current.len() > desired.len())
+            current.len() == desired.len()
                 && current
                     .iter()
                     .zip(desired)

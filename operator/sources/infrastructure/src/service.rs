@@ -117,18 +117,27 @@ fn service_port(port: PortKey, target: IntOrString) -> ServicePort {
 
 fn spec(
     desired: &DesiredService,
-    ports: Vec<ServicePort>,
+    mut ports: Vec<ServicePort>,
     current: Option<&ServiceSpec>,
 ) -> Option<ServiceSpec> {
     let settings = &desired.settings;
     let type_ = settings.service_type();
     let is_balancer = type_ == ServiceType::LoadBalancer;
+    if type_ != ServiceType::ClusterIp {
+        for port in &mut ports {
+            let mut fixed = settings.node_ports.iter();
+            let fixed = fixed.find(|fixed| fixed.port == port.port);
+            port.node_port = fixed.map(|fixed| fixed.node_port);
+        }
+    }
+    let ranges = &settings.load_balancer_source_ranges;
     let mut spec = ServiceSpec {
         type_: Some(type_.as_str().into()),
         ports: Some(ports),
         allocate_load_balancer_node_ports: is_balancer
             .then_some(settings.allocate_node_ports.unwrap_or(true)),
         load_balancer_class: settings.load_balancer_class.clone().filter(|_| is_balancer),
+        load_balancer_source_ranges: (is_balancer && !ranges.is_empty()).then(|| ranges.clone()),
         external_traffic_policy: settings
             .external_traffic_policy
             .filter(|_| type_ != ServiceType::ClusterIp)
@@ -230,7 +239,7 @@ pub(crate) fn keep_admitted_fields(current: &Service, desired: &mut Service) {
 /// Some load balancers send both protocols to one node port.
 ///
 /// Each write must repeat these numbers: Kubernetes does not keep an omitted node port that another
-/// entry names.
+/// entry names. Fixed node ports take precedence.
 pub(crate) fn share_node_ports(current: &Service, desired: &mut Service) {
     let (Some(current), Some(desired)) = (&current.spec, &mut desired.spec) else {
         return;
@@ -242,9 +251,16 @@ pub(crate) fn share_node_ports(current: &Service, desired: &mut Service) {
     // The controller of a load balancer follows a changed node port. With the type NodePort, a
     // person has copied the number to somewhere else.
     let keeps_own = has_type(ServiceType::NodePort);
+    let fixed: Vec<i32> = desired
+        .ports
+        .iter()
+        .flatten()
+        .filter_map(|port| port.node_port)
+        .collect();
     let node_port = |key: PortKey| {
         let mut ports = current.ports.iter().flatten();
-        ports.find(|port| port_key(port) == Some(key))?.node_port
+        let number = ports.find(|port| port_key(port) == Some(key))?.node_port;
+        number.filter(|number| !fixed.contains(number))
     };
     let keys: Vec<PortKey> = desired
         .ports
@@ -255,7 +271,7 @@ pub(crate) fn share_node_ports(current: &Service, desired: &mut Service) {
     for port in desired.ports.iter_mut().flatten() {
         let Some(key) = port_key(port) else { continue };
         let both = [PortKey::tcp(key.port), PortKey::udp(key.port)];
-        if both.iter().all(|key| keys.contains(key)) {
+        if port.node_port.is_none() && both.iter().all(|key| keys.contains(key)) {
             let own = node_port(key).filter(|_| keeps_own);
             port.node_port = own.or_else(|| both.into_iter().find_map(node_port));
         }

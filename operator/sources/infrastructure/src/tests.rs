@@ -20,6 +20,7 @@ use crate::service::{immutable_difference, service};
 use crate::shards::ShardPod;
 use crate::slices::endpoint_slices;
 
+mod exposure;
 mod neighbours;
 
 pub(crate) fn pool() -> PoolKey {

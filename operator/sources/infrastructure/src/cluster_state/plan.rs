@@ -140,7 +140,13 @@ fn beside(current: &Service, mut replacement: Service) -> Service {
             (spec.cluster_ip, spec.cluster_ips) = (None, None);
         }
         for port in spec.ports.iter_mut().flatten() {
-            port.node_port = None;
+            let mut held = current
+                .spec
+                .iter()
+                .flat_map(|spec| spec.ports.iter().flatten());
+            if held.any(|held| held.node_port == port.node_port) {
+                port.node_port = None;
+            }
         }
     }
     replacement
