@@ -192,12 +192,20 @@ pub fn upgrade(cluster: &Cluster, package: &Package, values: &[String]) -> anyho
         .map(drop)
 }
 
-/// Waits until all pods of the pool's StatefulSet are ready. The operator creates the StatefulSet.
+/// Waits until all pods of the main pool's StatefulSet are ready. The operator creates the StatefulSet.
 ///
 /// # Errors
 /// Returns an error with the state of the pods if they do not become ready.
 pub fn wait_shards_ready(cluster: &Cluster) -> anyhow::Result<()> {
-    let set = format!("statefulset/{POOL}-shard");
+    wait_pool_ready(cluster, POOL)
+}
+
+/// As [`wait_shards_ready`], for any pool.
+///
+/// # Errors
+/// Returns an error with the state of the pods if they do not become ready.
+pub fn wait_pool_ready(cluster: &Cluster, pool: &str) -> anyhow::Result<()> {
+    let set = format!("statefulset/{pool}-shard");
     let timeout = format!("--timeout={}s", READY_TIMEOUT.as_secs());
     let rollout = || -> anyhow::Result<()> {
         cluster.kubectl(&["wait", "--for=create", &timeout, "-n", NAMESPACE, &set])?;

@@ -164,10 +164,15 @@ impl Installation {
         self.pods(OPERATORS)
     }
 
-    /// The pool's pods.
+    /// The main pool's pods.
     pub(crate) fn shards(&self) -> anyhow::Result<Vec<Value>> {
+        self.shards_of(POOL)
+    }
+
+    /// The pods of a pool.
+    pub(crate) fn shards_of(&self, pool: &str) -> anyhow::Result<Vec<Value>> {
         self.pods(&format!(
-            "app.kubernetes.io/name=shardway-shard,shardway.dev/pool={POOL}"
+            "app.kubernetes.io/name=shardway-shard,shardway.dev/pool={pool}"
         ))
     }
 

@@ -23,6 +23,7 @@ mod no_ipv6;
 mod nodes;
 mod onboarding;
 mod planned;
+mod pools;
 mod propagation;
 mod recovery;
 mod runbook;
@@ -269,8 +270,15 @@ const FAULTS: &[Fault] = &[
         name: "upgrade-versions",
         description: "from 0.1.0: upgrade, raise and lower the format level, roll back; kill the leader at each step",
         outage: 5,
-        setup: Setup::Released,
+        setup: Setup::Released(versions::RELEASED),
         run: versions::upgrade_versions,
+    },
+    Fault {
+        name: "upgrade-to-pools",
+        description: "from 0.2.1: upgrade, add a second pool, and move a Gateway to it and back",
+        outage: 2,
+        setup: Setup::Released(pools::RELEASED),
+        run: pools::upgrade_to_pools,
     },
     Fault {
         name: "ipv6-only",
@@ -299,6 +307,13 @@ const FAULTS: &[Fault] = &[
         outage: 2,
         setup: Setup::ThreeNodes,
         run: nodes::planned::zone_preferred,
+    },
+    Fault {
+        name: "two-pools",
+        description: "3 nodes, fast health checks: move a Gateway to a second pool, upgrade that pool, kill all its pods",
+        outage: 5,
+        setup: Setup::ThreeNodes,
+        run: pools::two_pools,
     },
     Fault {
         name: "nodes-drained",
@@ -413,9 +428,13 @@ fn install(flags: &Flags, setup: Setup) -> anyhow::Result<Installation> {
         rate: flags.rate,
         setup,
     };
-    let released = (setup == Setup::Released)
-        .then(|| versions::released_package(&flags.root, home.parent().unwrap_or(&home)));
-    installation.prepare(own, released.transpose()?.as_ref(), flags.installed)?;
+    let target = home.parent().unwrap_or(&home);
+    let released = if let Setup::Released(commit) = setup {
+        Some(versions::released_package(&flags.root, target, commit)?)
+    } else {
+        None
+    };
+    installation.prepare(own, released.as_ref(), flags.installed)?;
     if setup.layout().nodes > 1 {
         nodes::wait_until_settled(&installation)?;
     }

@@ -22,8 +22,8 @@ const OF_MODES: &[Gateway] = &[
 pub(crate) enum Setup {
     OneNode,
     SharedAddress,
-    /// A new cluster with release 0.1.0.
-    Released,
+    /// A new cluster with the release of this commit.
+    Released(&'static str),
     OnlyIpv6,
     /// The pods of Shardway cannot create sockets for IPv6.
     NoIpv6,
@@ -35,7 +35,7 @@ pub(crate) enum Setup {
 impl Setup {
     pub(crate) fn layout(self) -> Layout {
         let (nodes, load_balancer, ip_family) = match self {
-            Self::OneNode | Self::SharedAddress | Self::Released => return Layout::ONE_NODE,
+            Self::OneNode | Self::SharedAddress | Self::Released(_) => return Layout::ONE_NODE,
             Self::OnlyIpv6 => (1, Balancer::Instant, IpFamily::Ipv6),
             Self::NoIpv6 => (1, Balancer::Instant, IpFamily::Ipv4),
             Self::ThreeNodes => (3, Balancer::Haproxy, IpFamily::Dual),
@@ -51,7 +51,7 @@ impl Setup {
     /// Values of the chart. The delay for AWS is that of the installation guide.
     pub(crate) fn values(self) -> Vec<String> {
         let values: &[&str] = match self {
-            Self::OneNode | Self::OnlyIpv6 | Self::Released => &[],
+            Self::OneNode | Self::OnlyIpv6 | Self::Released(_) => &[],
             Self::SharedAddress => &["sharedAddress.domain=gateways.test"],
             Self::NoIpv6 => return no_ipv6::values_without_ipv6(),
             Self::ThreeNodes => &[

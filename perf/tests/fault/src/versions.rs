@@ -16,23 +16,27 @@ use crate::runbook::{self, shell};
 use crate::traffic;
 
 /// Release 0.1.0, the newest one that reads only the first format level.
-const RELEASED: &str = "fc0b116";
+pub(crate) const RELEASED: &str = "fc0b116";
 /// The highest format level of this checkout.
 const HIGHEST_LEVEL: u64 = api_snapshot::Level::MAX.0 as u64;
 
-/// The chart and the programs of the release. The first call builds them from the history, in cargo's folder `target`.
-pub(crate) fn released_package(root: &Path, target: &Path) -> anyhow::Result<Package> {
-    let checkout = target.join("released").join(RELEASED);
+/// The chart and the programs of a release. The first call builds them from the history, in cargo's folder `target`.
+pub(crate) fn released_package(
+    root: &Path,
+    target: &Path,
+    commit: &str,
+) -> anyhow::Result<Package> {
+    let checkout = target.join("released").join(commit);
     let programs = checkout.join("programs");
     if !programs.exists() {
-        println!("fault: building {RELEASED}");
+        println!("fault: building {commit}");
         fs::create_dir_all(&checkout)?;
         let archive = checkout.with_extension("tar");
         output(
             Command::new("git")
                 .arg("-C")
                 .arg(root)
-                .args(["archive", RELEASED, "--output"])
+                .args(["archive", commit, "--output"])
                 .arg(&archive),
         )
         .context("the clone needs its history")?;
