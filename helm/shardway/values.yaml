@@ -104,11 +104,11 @@ operator:
   priorityClassName: ""
 
 pool:
-  # Name of the ShardPool. The pods of the shards are NAME-shard-0, NAME-shard-1 and so on.
+  # Name of the main ShardPool. The pods of the shards are NAME-shard-0, NAME-shard-1 and so on.
   name: default
   # Number of shards after the installation. With 2 or more, one can fail. Use `kubectl scale shardpool` to change it later. An
   # upgrade keeps the scaled number unless this value changes. With null, the chart omits the field, so that Argo CD and Flux do not
-  # revert `kubectl scale` or an autoscaler; a new pool then has 2.
+  # revert `kubectl scale` or an autoscaler; a new pool then has 2. With 0, the pool has no pods while it has no Gateway.
   shards: 2
   # Number of shards that serve each Gateway. If the pool has fewer, all shards serve it.
   shardsPerGateway: 2
@@ -118,9 +118,14 @@ pool:
   # Highest number of shards that serve the Gateways of a busy tenant. 0: the default of the ShardPool.
   maxShardsPerGateway: 0
   # Settings of the Service of each Gateway, as in a ShardPool's spec.service: type, loadBalancerClass, externalTrafficPolicy,
-  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, labels, annotations, allocateNodePorts. The default type is
-  # LoadBalancer, with node ports. A Gateway can override the settings with its spec.infrastructure.parametersRef.
+  # internalTrafficPolicy, ipFamilies, ipFamilyPolicy, trafficDistribution, labels, annotations, allocateNodePorts, nodePorts,
+  # loadBalancerSourceRanges. The default type is LoadBalancer, with node ports. A Gateway can override the settings with its
+  # spec.infrastructure.parametersRef.
   service: {}
+  # NetworkPolicy peers that can connect to the Gateways of the pool. It needs networkPolicy.enabled. Empty: all clients.
+  allowedClients: []
+  # Complete reference of the image of this pool's shards. Empty: image.shardProxy.
+  image: ""
   # Addresses that routes must not reach: IP, IP:PORT, CIDR, NAME or NAME:PORT. The shards and the operator are always protected, and so
   # are loopback, link-local and multicast addresses and the metadata services of clouds.
   protectedAddresses: []
@@ -174,6 +179,12 @@ pool:
   topologySpreadConstraints: []
   # Name of the pods' PriorityClass. Empty: the default of the cluster.
   priorityClassName: ""
+
+# Additional pools, for example [{name: internal, gatewayClass: internal, service: {type: ClusterIP}}]. An entry needs a `name`. Its
+# `gatewayClass` names the class that the chart creates for it; default: CLASS-NAME, where CLASS is gatewayClass.name. It can have each key of
+# `pool`, except protectedAddresses, serviceAccountAnnotations, formatLevel and externalAuthHeaders, which apply to all pools. An omitted key
+# has the default of a ShardPool; only `resources` is taken from `pool`.
+pools: []
 
 console:
   # Whether the chart installs the web console. It has no permissions, and uses the token of each user. The tenant roles can then also list
@@ -234,9 +245,9 @@ console:
   priorityClassName: ""
 
 gatewayClass:
-  # Whether the chart creates a GatewayClass.
+  # Whether the chart creates a GatewayClass for each pool.
   create: true
-  # Name of the GatewayClass.
+  # Name of the main pool's GatewayClass.
   name: shardway
   # Controller name in the GatewayClass. Each installation in a cluster needs a different one.
   controllerName: shardway.dev/gateway-controller
@@ -323,7 +334,7 @@ roles:
 namespaces: []
 
 networkPolicy:
-  # Whether the chart creates NetworkPolicies for the operator, the shards and the console.
+  # Whether the chart creates NetworkPolicies for the operator, the shards and the console. The operator adds those of additional pools.
   enabled: true
   # Whether the operator also lists each target port in a NetworkPolicy, for network plugins that ignore port ranges: true, false or
   # auto. auto is true unless the cluster has the API networking.k8s.aws/v1alpha1, because the Amazon VPC CNI limits the number of ports.
@@ -339,5 +350,5 @@ networkPolicy:
   egress: []
 
 podDisruptionBudget:
-  # Whether the chart creates PodDisruptionBudgets, which allow the eviction of one replica and one shard at a time.
+  # Whether the chart creates PodDisruptionBudgets, which allow the eviction of one replica, and of one shard of each pool, at a time.
   enabled: true

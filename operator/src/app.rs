@@ -9,7 +9,7 @@ use api::PoolKey;
 use api_telemetry::task;
 use operator_consensus::Log;
 use operator_infrastructure::{
-    OwnWrites, PoolController, PortList, ServiceController, WorkloadScaler,
+    Guards, OwnWrites, PoolController, ServiceController, WorkloadScaler,
 };
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
@@ -379,12 +379,15 @@ fn services(
         pods,
         &replica,
         service_controller.pods(),
-    );
+    )
+    .with_guards(Guards {
+        has_budgets: config.pool_budgets,
+        has_policies: config.pool_policies,
+        port_list: config.port_list.clone(),
+        is_port_list_automatic: config.port_list_auto,
+    });
     let workloads = WorkloadScaler::start(service_controller.tenants(), &replica);
-    let port_list = config.port_list.as_deref();
-    let port_list =
-        port_list.map(|name| PortList::start(&pool.namespace, name, config.port_list_auto));
-    let services = GatewayServices::new(
+    Ok(GatewayServices::new(
         service_controller,
         observed,
         pool_controller,
@@ -392,6 +395,5 @@ fn services(
         config
             .class_finalizer
             .then(operator_infrastructure::ClassFinalizers::start),
-    );
-    Ok(services.with_port_list(port_list))
+    ))
 }

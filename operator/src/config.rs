@@ -238,6 +238,15 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_CLASS_FINALIZER", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
     pub(crate) class_finalizer: bool,
 
+    /// With --pool: whether each additional pool gets a PodDisruptionBudget
+    #[arg(long, env = "SHARDWAY_POOL_BUDGETS", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    pub(crate) pool_budgets: bool,
+
+    /// With --pool: whether each additional pool gets NetworkPolicies, which open its target ports
+    /// to its allowedClients. Another policy must open its admin port, as that of the chart does
+    #[arg(long, env = "SHARDWAY_POOL_POLICIES", value_name = "BOOL", default_value_t = false, action = clap::ArgAction::Set)]
+    pub(crate) pool_policies: bool,
+
     /// With --pool: a NetworkPolicy in the operator's namespace. The operator replaces its ingress
     /// rules with the target ports of all Gateways
     #[arg(long, env = "SHARDWAY_PORT_LIST", value_name = "NAME")]

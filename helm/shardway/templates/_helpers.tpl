@@ -15,10 +15,26 @@ app.kubernetes.io/component: operator
 app.kubernetes.io/instance: {{ include "shardway.name" . | toYaml }}
 {{- end -}}
 
-{{/* Labels that select the pods of the shards, which the operator creates. */}}
+{{/* Labels that select the pods of the main pool, which the operator creates. */}}
 {{- define "shardway.shardSelector" -}}
 app.kubernetes.io/name: shardway-shard
 shardway.dev/pool: {{ .Values.pool.name }}
+{{- end -}}
+
+{{/* Labels that select the pods of all additional pools, also of those that the chart has not created. */}}
+{{- define "shardway.poolsSelector" -}}
+app.kubernetes.io/name: shardway-shard
+shardway.dev/main-pool: {{ .Values.pool.name }}
+{{- end -}}
+
+{{/* NetworkPolicy peers for the shards of all pools. */}}
+{{- define "shardway.shardPeers" -}}
+- podSelector:
+    matchLabels:
+      {{- include "shardway.shardSelector" . | nindent 6 }}
+- podSelector:
+    matchLabels:
+      {{- include "shardway.poolsSelector" . | nindent 6 }}
 {{- end -}}
 
 {{/* Labels that select the console's pods. They must not change, because the selector of a Deployment is immutable. */}}

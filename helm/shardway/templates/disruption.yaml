@@ -17,7 +17,7 @@ spec:
     matchLabels:
       {{- include "shardway.operatorSelector" . | nindent 6 }}
 ---
-# Only one shard drains at a time.
+# Only one shard drains at a time. The operator creates such a budget for each additional pool.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -5,7 +5,7 @@
 {{- $rules := .Files.Get "monitoring/rules.yaml" | trim | replace "runbook_url: runbooks" (printf "runbook_url: %s" $url) }}
 {{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
 {{- $selected := merge (dict) .Values.monitoring.labels $labels }}
-{{- $components := list "operator" "shard" }}
+{{- $components := list "operator" "shard" "pools" }}
 {{- if include "shardway.hasConsole" . }}{{ $components = append $components "console" }}{{ end }}
 {{- range $component := $components }}
 ---

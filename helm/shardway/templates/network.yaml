@@ -25,9 +25,7 @@ spec:
   ingress:
     # Shards, which get certificates and routing tables.
     - from:
-        - podSelector:
-            matchLabels:
-              {{- include "shardway.shardSelector" . | nindent 14 }}
+        {{- include "shardway.shardPeers" . | nindent 8 }}
       ports:
         - port: 7000
         - port: 15008
@@ -70,22 +68,27 @@ spec:
         - port: 15008
     {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- range $pods := tuple "shard" "pools" }}
 ---
+{{- if eq $pods "pools" }}
+# The operator opens the target ports of each additional pool in further policies.
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "shardway.name" . }}-shard
-  namespace: {{ .Release.Namespace | toYaml }}
+  name: {{ include "shardway.name" $ }}-{{ $pods }}
+  namespace: {{ $.Release.Namespace | toYaml }}
   labels:
     app.kubernetes.io/name: shardway-shard
-    {{- include "shardway.labels" . | nindent 4 }}
+    {{- include "shardway.labels" $ | nindent 4 }}
 spec:
   podSelector:
     matchLabels:
-      {{- include "shardway.shardSelector" . | nindent 6 }}
+      {{- include (printf "shardway.%sSelector" $pods) $ | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # All clients can connect to the target ports of Gateways. The range excludes the admin port.
+    {{- if eq $pods "shard" }}
+    # Clients can connect to the target ports of Gateways. The range excludes the admin port.
     - ports:
         {{- range tuple "TCP" "UDP" }}
         - port: 2000
@@ -95,11 +98,14 @@ spec:
           endPort: 32767
           protocol: {{ . }}
         {{- end }}
-    # Other shards, which send the counts of rate limits.
+      {{- with $.Values.pool.allowedClients }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
+    # Other shards, which send the counts of rate limits. A Gateway that moves has shards in two pools.
     - from:
-        - podSelector:
-            matchLabels:
-              {{- include "shardway.shardSelector" . | nindent 14 }}
+        {{- include "shardway.shardPeers" $ | nindent 8 }}
       ports:
         - port: 7002
           protocol: UDP
@@ -108,8 +114,9 @@ spec:
         {{- toYaml $adminFrom | nindent 8 }}
       ports:
         - port: 7002
-    {{- include "shardway.extraIngress" . | nindent 4 }}
+    {{- include "shardway.extraIngress" $ | nindent 4 }}
   # Egress is not restricted, because backends can have any address.
+{{- end }}
 {{- with include "shardway.portList" . }}
 ---
 # For network plugins that ignore endPort. The operator adds a rule with each target port that is in use.

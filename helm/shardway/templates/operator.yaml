@@ -130,6 +130,10 @@ spec:
             - name: SHARDWAY_CLASS_FINALIZER
               value: "true"
             {{- end }}
+            - name: SHARDWAY_POOL_POLICIES
+              value: {{ .Values.networkPolicy.enabled | default false | quote }}
+            - name: SHARDWAY_POOL_BUDGETS
+              value: {{ .Values.podDisruptionBudget.enabled | default false | quote }}
             {{- with include "shardway.portList" . }}
             - name: SHARDWAY_PORT_LIST
               value: {{ . }}
@@ -149,9 +153,9 @@ spec:
             {{- end }}
             - name: SHARDWAY_NAMESPACE_MAX_MIB
               value: {{ .Values.operator.namespaceMaxMiB | quote }}
-            # The cluster IPs of the operator's Services. The shards know the addresses of the pods.
+            # The cluster IPs of the operator's Services, and the shards of all pools. The shards know the addresses of the operator's pods.
             - name: SHARDWAY_PROTECTED
-              value: {{ concat (list (printf "%s-operator-admin.%s.svc" (include "shardway.name" .) .Release.Namespace) (printf "%s-operator.%s.svc" (include "shardway.name" .) .Release.Namespace)) .Values.pool.protectedAddresses | join "," }}
+              value: {{ concat (list (printf "%s-operator-admin.%s.svc" (include "shardway.name" .) .Release.Namespace) (printf "%s-operator.%s.svc" (include "shardway.name" .) .Release.Namespace) (printf "%s-pools.%s.svc" (include "shardway.name" .) .Release.Namespace)) .Values.pool.protectedAddresses | join "," }}
             - name: SHARDWAY_LOG_FORMAT
               value: {{ .Values.operator.logFormat }}
             {{- $otlp := include "shardway.otlp" . | fromYaml }}

@@ -1,8 +1,21 @@
-{{- $shards := .Values.pool.shards }}
+{{- $names := list }}
+{{- $classes := list }}
+{{- if or .Values.sharedAddress.domain (include "shardway.hasIngress" .) }}{{ $classes = list .Values.sharedAddress.className }}{{ end }}
+{{- range $index, $pool := prepend (.Values.pools | default list) .Values.pool }}
+{{- $isMain := eq $index 0 }}
+{{- $key := ternary "pool" (printf "pools[%d]" (sub $index 1)) $isMain }}
+{{- $class := ternary $.Values.gatewayClass.name ($pool.gatewayClass | default (printf "%s-%s" $.Values.gatewayClass.name $pool.name)) $isMain }}
+{{- if has $pool.name $names }}{{ fail (printf "%s.name: another pool has the name %s; choose another one" $key $pool.name) }}{{ end }}
+{{- if and (not $isMain) (has $class $classes) }}{{ fail (printf "%s.gatewayClass: the chart already creates the class %s; choose another name" $key $class) }}{{ end }}
+{{- if and $pool.allowedClients (not $.Values.networkPolicy.enabled) }}{{ fail (printf "%s.allowedClients needs NetworkPolicies; set networkPolicy.enabled=true, or remove it" $key) }}{{ end }}
+{{- $names = append $names $pool.name }}
+{{- $classes = append $classes $class }}
+{{- $shards := $pool.shards }}
+{{- $hasShards := not (kindIs "invalid" $shards) }}
 {{- /* Helm 4 refuses to change a field that `kubectl scale` has set. So the chart repeats that number until its own value changes.
 Helm 3 keeps it anyway, and would undo it in a rollback if it were repeated. */}}
-{{- if and $shards .Release.IsUpgrade (.Capabilities.APIVersions.Has "shardway.dev/v1alpha1/ShardPool") }}
-{{- with lookup "shardway.dev/v1alpha1" "ShardPool" .Release.Namespace .Values.pool.name }}
+{{- if and $hasShards $.Release.IsUpgrade ($.Capabilities.APIVersions.Has "shardway.dev/v1alpha1/ShardPool") }}
+{{- with lookup "shardway.dev/v1alpha1" "ShardPool" $.Release.Namespace $pool.name }}
 {{- $before := dig "annotations" "shardway.dev/chart-shards" "" .metadata }}
 {{- $isScaled := false }}
 {{- $isHelm4 := false }}
@@ -12,58 +25,65 @@ Helm 3 keeps it anyway, and would undo it in a rollback if it were repeated. */}
 {{- end }}
 {{- if and $isHelm4 (or (eq $before (toString $shards)) (and (not $before) $isScaled)) }}{{ $shards = .spec.shards }}{{ end }}
 {{- end }}
-{{- end -}}
+{{- end }}
+{{- $annotations := dict }}
+{{- if $hasShards }}{{ $_ := set $annotations "shardway.dev/chart-shards" (toString $pool.shards) }}{{ end }}
+{{- if and $isMain $pool.allowedClients }}{{ $_ := set $annotations "shardway.dev/chart-allowed-clients" (toJson $pool.allowedClients) }}{{ end }}
+{{- /* Without a memory limit, a shard could take the memory of its node. */}}
+{{- if not (hasKey $pool "resources") }}{{ $pool = merge (dict "resources" $.Values.pool.resources) $pool }}{{ end }}
+---
 # The operator creates the shards. The chart does not contain their StatefulSet, so that an upgrade keeps the scaled number.
 apiVersion: shardway.dev/v1alpha1
 kind: ShardPool
 metadata:
-  name: {{ .Values.pool.name }}
-  namespace: {{ .Release.Namespace | toYaml }}
+  name: {{ $pool.name | toYaml }}
+  namespace: {{ $.Release.Namespace | toYaml }}
   labels:
     app.kubernetes.io/name: shardway-shard
-    {{- include "shardway.labels" . | nindent 4 }}
-  {{- with .Values.pool.shards }}
+    {{- include "shardway.labels" $ | nindent 4 }}
+  {{- with $annotations }}
   annotations:
-    shardway.dev/chart-shards: {{ . | quote }}
+    {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  {{- with $shards }}
-  shards: {{ . }}
+  {{- if $hasShards }}
+  shards: {{ $shards }}
   {{- end }}
-  shardsPerGateway: {{ .Values.pool.shardsPerGateway }}
-  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "resources" "workers" "loadBalancerDelaySeconds" "staleEndpointsWaitSeconds" "http3" "externalAuthHeaders" "formatLevel" "rollout" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
-  {{- with get $.Values.pool $field }}
+  shardsPerGateway: {{ $pool.shardsPerGateway | default 2 }}
+  {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "allowedClients" "image" "resources" "workers" "loadBalancerDelaySeconds" "staleEndpointsWaitSeconds" "http3" "externalAuthHeaders" "formatLevel" "rollout" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
+  {{- with get $pool $field }}
   {{ $field }}:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- end }}
-  {{- with include "shardway.otlp" . | fromYaml }}
+  {{- with include "shardway.otlp" $ | fromYaml }}
   telemetry:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with merge (dict) (.Values.pool.podAnnotations | default dict) (include "shardway.scrapeAnnotations" . | fromYaml) }}
+  {{- with merge (dict) ($pool.podAnnotations | default dict) (include "shardway.scrapeAnnotations" $ | fromYaml) }}
   podAnnotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- if or .Values.pool.securityContext (include "shardway.isOpenShift" .) }}
+  {{- if or $pool.securityContext (include "shardway.isOpenShift" $) }}
   securityContext:
-    {{- .Values.pool.securityContext | default dict | toYaml | nindent 4 }}
+    {{- $pool.securityContext | default dict | toYaml | nindent 4 }}
   {{- end }}
-{{- if .Values.gatewayClass.create }}
+{{- if $.Values.gatewayClass.create }}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: GatewayClass
 metadata:
-  name: {{ .Values.gatewayClass.name }}
+  name: {{ $class | toYaml }}
   labels:
     app.kubernetes.io/name: shardway
-    {{- include "shardway.labels" . | nindent 4 }}
+    {{- include "shardway.labels" $ | nindent 4 }}
 spec:
-  controllerName: {{ .Values.gatewayClass.controllerName }}
+  controllerName: {{ $.Values.gatewayClass.controllerName }}
   description: Gateways on shared proxies, each with its own address
   parametersRef:
     group: shardway.dev
     kind: ShardPool
-    name: {{ .Values.pool.name }}
-    namespace: {{ .Release.Namespace | toYaml }}
+    name: {{ $pool.name | toYaml }}
+    namespace: {{ $.Release.Namespace | toYaml }}
+{{- end }}
 {{- end }}

@@ -107,9 +107,10 @@ metadata:
     app.kubernetes.io/component: operator
     {{- include "shardway.labels" . | nindent 4 }}
 rules:
+# An additional pool has a finalizer while it has Gateways.
 - apiGroups: [shardway.dev]
   resources: [shardpools]
-  verbs: [get, list, watch]
+  verbs: [get, list, watch, patch]
 - apiGroups: [shardway.dev]
   resources: [shardpools/status]
   verbs: [get, update, patch]
@@ -157,12 +158,17 @@ rules:
 - apiGroups: [""]
   resources: [pods/status]
   verbs: [patch]
-{{- with include "shardway.portList" . }}
-# To list the target ports of Gateways.
+{{- if .Values.networkPolicy.enabled }}
+# To open the target ports of Gateways. A pool that is created later has policies with new names.
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
-  resourceNames: [{{ . }}]
-  verbs: [get, patch]
+  verbs: [get, list, watch, create, patch, delete]
+{{- end }}
+{{- if .Values.podDisruptionBudget.enabled }}
+# To create the budgets of additional pools.
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [get, list, watch, create, patch, delete]
 {{- end }}
 - apiGroups: ["", events.k8s.io]
   resources: [events]

@@ -1,5 +1,5 @@
 {{- /*
-The Services select the same pods, but some clusters refuse equal selectors in a namespace. The pods of each release have all these
+The operator's Services select the same pods, but some clusters refuse equal selectors in a namespace. The pods of each release have all these
 labels, so an upgrade removes no endpoint.
 */ -}}
 # Gives each replica a DNS name, for the other replicas and for shards. A shard tries one replica after the other.
@@ -62,6 +62,27 @@ spec:
   selector:
     {{- omit (include "shardway.operatorSelector" . | fromYaml) "app.kubernetes.io/name" | toYaml | nindent 4 }}
     app.kubernetes.io/part-of: shardway
+  ports:
+    - name: admin
+      port: 7002
+      targetPort: admin
+---
+# Shards find the addresses of all pools here, to keep routes away from them. It selects the main pool too, because a shard keeps the
+# last addresses of a name that has none.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "shardway.name" . }}-pools
+  namespace: {{ .Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway-shard
+    {{- include "shardway.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  ipFamilyPolicy: PreferDualStack
+  selector:
+    shardway.dev/shard-of: {{ .Values.pool.name }}
   ports:
     - name: admin
       port: 7002

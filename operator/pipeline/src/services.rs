@@ -13,8 +13,8 @@ use api_telemetry::metrics::Source;
 use operator_distribute::Confirmations;
 use operator_infrastructure::{
     BackendService, BackendServices, ClassFinalizers, DesiredService, ObservedService, OwnWrites,
-    PoolController, PoolSpec, PortList, RequestedAddress, ServiceController, ServiceSettings,
-    ShardPods, WorkloadScaler, service_type,
+    PoolController, PoolSpec, RequestedAddress, ServiceController, ServiceSettings, ShardPods,
+    WorkloadScaler, service_type,
 };
 use operator_kubernetes::Client;
 use operator_objects::spec::XBackend;
@@ -36,7 +36,6 @@ pub struct GatewayServices {
     workloads: WorkloadScaler,
     backend_services: BackendServices,
     class_finalizers: Option<ClassFinalizers>,
-    port_list: Option<PortList>,
     own_writes: Option<OwnWrites>,
     /// Whether this leader has published every Gateway.
     is_complete: bool,
@@ -84,7 +83,6 @@ impl GatewayServices {
             client: None,
             workloads,
             class_finalizers,
-            port_list: None,
             own_writes: None,
             is_complete: false,
             settings: ServiceSettings::default(),
@@ -98,11 +96,6 @@ impl GatewayServices {
         }
     }
 
-    /// Also keeps the target ports of the Gateways in this list.
-    pub fn with_port_list(self, port_list: Option<PortList>) -> Self {
-        Self { port_list, ..self }
-    }
-
     /// Also reports the failed writes of this replica's own objects.
     pub fn with_own_writes(self, own_writes: Option<OwnWrites>) -> Self {
         Self { own_writes, ..self }
@@ -111,7 +104,7 @@ impl GatewayServices {
     /// Metrics of the writes.
     pub fn metrics(&self) -> Vec<Arc<dyn Source>> {
         let mut sources = vec![self.service_controller.metrics()];
-        sources.extend(self.port_list.as_ref().map(PortList::metrics));
+        sources.extend(self.pool_controller.metrics());
         sources
     }
 
@@ -139,6 +132,7 @@ impl GatewayServices {
             controller.set_size(planner.pool(number).and_then(Pool::size).cloned());
         }
         if has_new_pool {
+            self.publish_ports(planner);
             self.publish_usage(planner);
         }
     }
@@ -196,10 +190,12 @@ impl GatewayServices {
         let own = self.own_writes.iter().flat_map(OwnWrites::failures);
         let failures = own
             .chain(of_classes)
-            .chain(self.port_list.iter().flat_map(PortList::failures))
             .chain(self.workloads.failures())
             .chain(self.backend_services.failures());
         self.pool_controller.set_failures(failures.collect());
+        for controller in self.additional_pools.values() {
+            controller.set_failures(Vec::new());
+        }
     }
 
     /// The failed writes that no Gateway reports.
@@ -286,9 +282,6 @@ impl GatewayServices {
             finalizers.lead(client.clone());
         }
         self.is_complete = false;
-        if let Some(list) = &self.port_list {
-            list.lead(client.clone());
-        }
         if let Some(own_writes) = &self.own_writes {
             own_writes.lead(client.is_some());
         }
@@ -396,9 +389,9 @@ impl GatewayServices {
 
     /// Reports the target ports of all Gateways. Cost: O(Gateways).
     pub(crate) fn publish_ports(&self, planner: &Planner) {
-        let Some(list) = &self.port_list else {
+        if !self.pool_controller.lists_ports() {
             return;
-        };
+        }
         let allocator = planner.allocator();
         let gateways = allocator.gateways();
         let bindings = gateways.filter_map(|gateway| allocator.bindings(gateway));
@@ -406,7 +399,11 @@ impl GatewayServices {
             port: binding.target_port,
             transport: port.transport,
         });
-        list.set(ports.collect(), self.is_complete);
+        // Each pool lists all of them, so that a port is open before its Gateway moves there.
+        let ports = ports.collect();
+        for (_, controller) in self.pool_controllers() {
+            controller.set_ports(&ports, self.is_complete);
+        }
     }
 
     /// Reports which of our classes have Gateways. Cost: O(Gateways).

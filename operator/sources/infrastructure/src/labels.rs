@@ -31,10 +31,16 @@ const SHARDWAY: &str = MANAGED_BY_LABEL.1;
 pub(crate) const POOL: &str = "shardway.dev/pool";
 /// Names the installation of an additional pool. Use the label to select the pods of all additional pools.
 ///
-/// - Label on: StatefulSet, pods and headless Service of an additional pool
+/// - Label on: StatefulSet, pods, headless Service, PodDisruptionBudget and NetworkPolicies of an additional pool
 /// - Set by: Shardway
 /// - Value: the name of the main ShardPool
 pub(crate) const MAIN_POOL: &str = "shardway.dev/main-pool";
+/// Names the installation of a shard. Use the label to select the pods of all pools, including the main one.
+///
+/// - Label on: pods of the shards
+/// - Set by: Shardway
+/// - Value: the name of the main ShardPool
+pub(crate) const SHARD_OF: &str = "shardway.dev/shard-of";
 /// Tells apart installations whose pools have the same name.
 ///
 /// - Label on: Service and EndpointSlices of a Gateway

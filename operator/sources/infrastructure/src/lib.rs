@@ -18,6 +18,7 @@
 //! - The slices of a Gateway follow its existing Service and the pods, whatever happens to a write of the Service.
 //! - What admission makes of an object is the desired state until our input changes.
 //! - A write that keeps failing is in the status of its Gateway, or else in that of the ShardPool.
+//! - A pool's `allowedClients` is enforced, or its status says why not. An invalid or refused list admits no client.
 //! - A shard that serves a Gateway is not deleted, and no update replaces a working shard while another one is down.
 //!
 //! This crate deliberately does not know routes, Raft, or why a shard serves a Gateway.
@@ -25,6 +26,7 @@
 mod address;
 mod backend_services;
 mod class_finalizers;
+mod clients;
 mod cluster_state;
 mod desired;
 mod difference;
@@ -56,8 +58,7 @@ pub use cluster_state::Served;
 pub use desired::{DesiredService, RequestedAddress};
 pub use failures::FailedWrite;
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
-pub use pool::{OwnWrites, PodSettings, PoolController, PoolSpec};
-pub use port_list::PortList;
+pub use pool::{Guards, OwnWrites, PodSettings, PoolController, PoolSpec};
 pub use routability::service_type;
 pub use service_controller::ServiceController;
 pub use shards::ShardPods;

@@ -4,6 +4,7 @@ mod additional;
 mod controller;
 mod events;
 mod gates;
+mod guards;
 mod own_writes;
 mod pods;
 mod reconciler;
@@ -14,8 +15,10 @@ mod status;
 mod telemetry;
 mod timers;
 mod update_order;
+mod writes;
 
 pub use controller::PoolController;
+pub use guards::Guards;
 pub use own_writes::OwnWrites;
 pub use stateful_set::PodSettings;
 pub(crate) use stateful_set::shard_objects;

@@ -1,8 +1,8 @@
 //! Lists the target ports of all Gateways in a NetworkPolicy, for network plugins that ignore the
 //! port ranges of the chart's policy (`operator/design/0006-services-without-selectors.md`).
 //!
-//! The chart creates the policy without rules. The operator may only read and patch it, so it never
-//! isolates the shards of an installation that has no NetworkPolicies.
+//! Each pool has such a policy. The chart creates that of the main pool without rules. This task only
+//! patches it, so it never isolates the shards of an installation that has no NetworkPolicies.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,6 +23,7 @@ use kube::{Api, Client, Resource};
 use serde_json::json;
 use tokio::sync::watch;
 
+use crate::clients::Clients;
 use crate::failures::FailedWrite;
 use crate::requests::{FIELD_MANAGER, Failure, with_timeout};
 use crate::shared_failures::SharedFailures;
@@ -41,9 +42,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), INTERVAL);
 const AMAZON_CNI_API: &str = "networking.k8s.aws/v1alpha1";
 
 /// A handle of the task that writes the list. The task stops when the handle is dropped.
-pub struct PortList {
+pub(crate) struct PortList {
     inputs: watch::Sender<Inputs>,
-    unlisted: Arc<Unlisted>,
     failures: SharedFailures<()>,
     policy: ObjectReference,
     _tasks: Tasks,
@@ -58,30 +58,36 @@ struct Inputs {
     is_complete: bool,
 }
 
-/// The number of ports that the policy lacks.
+/// The number of ports that the policies of all pools lack.
 #[derive(Default)]
-struct Unlisted(AtomicUsize);
+pub(crate) struct Unlisted(AtomicUsize);
 
 impl PortList {
     /// Starts the task for the NetworkPolicy `name`. It writes nothing before [`PortList::lead`].
     ///
     /// If `is_automatic`, the list stays empty in a cluster whose network plugin it would harm.
-    pub fn start(namespace: &str, name: &str, is_automatic: bool) -> Self {
+    /// Nothing is written while `clients` is `None`.
+    pub(crate) fn start(
+        namespace: &str,
+        name: &str,
+        is_automatic: bool,
+        clients: watch::Receiver<Option<Clients>>,
+        unlisted: Arc<Unlisted>,
+    ) -> Self {
         let (inputs, receiver) = watch::channel(Inputs::default());
-        let unlisted = Arc::new(Unlisted::default());
         let failures = SharedFailures::default();
         let writer = Writer {
             is_wanted: (!is_automatic).then_some(true),
             namespace: namespace.into(),
             name: name.into(),
-            unlisted: Arc::clone(&unlisted),
+            unlisted,
+            own_unlisted: 0,
             listed: BTreeSet::new(),
         };
         let mut tasks = Tasks::default();
-        tasks.spawn("port list", writer.run(receiver, failures.clone()));
+        tasks.spawn("port list", writer.run(receiver, clients, failures.clone()));
         Self {
             inputs,
-            unlisted,
             failures,
             policy: ObjectReference {
                 api_version: Some(NetworkPolicy::api_version(&()).into()),
@@ -95,7 +101,7 @@ impl PortList {
     }
 
     /// Sets the client of a leader's term, or stops to write. Forgets the ports.
-    pub fn lead(&self, client: Option<Client>) {
+    pub(crate) fn lead(&self, client: Option<Client>) {
         self.inputs.send_replace(Inputs {
             client,
             ..Inputs::default()
@@ -103,7 +109,7 @@ impl PortList {
     }
 
     /// Sets the target ports of the known Gateways. No port is removed unless `is_complete`.
-    pub fn set(&self, ports: BTreeSet<PortKey>, is_complete: bool) {
+    pub(crate) fn set(&self, ports: BTreeSet<PortKey>, is_complete: bool) {
         self.inputs.send_if_modified(|inputs| {
             let is_changed = inputs.ports != ports || inputs.is_complete != is_complete;
             (inputs.ports, inputs.is_complete) = (ports, is_complete);
@@ -112,13 +118,8 @@ impl PortList {
     }
 
     /// Returns the write if it keeps failing.
-    pub fn failures(&self) -> Vec<FailedWrite> {
+    pub(crate) fn failures(&self) -> Vec<FailedWrite> {
         self.failures.failed(|()| Some(self.policy.clone()))
-    }
-
-    /// The metric of the ports that the policy lacks.
-    pub fn metrics(&self) -> Arc<dyn Source> {
-        self.unlisted.clone()
     }
 }
 
@@ -133,29 +134,54 @@ struct Writer {
     namespace: String,
     name: String,
     unlisted: Arc<Unlisted>,
+    /// The part of `unlisted` that this policy lacks.
+    own_unlisted: usize,
     /// Whether the cluster gets a list; `None` until its network plugin is known.
     is_wanted: Option<bool>,
     /// The ports in the policy at its last read or write.
     listed: BTreeSet<PortKey>,
 }
 
+impl Drop for Writer {
+    fn drop(&mut self) {
+        self.set_unlisted(0);
+    }
+}
+
 impl Writer {
-    async fn run(mut self, mut inputs: watch::Receiver<Inputs>, failures: SharedFailures<()>) {
+    fn set_unlisted(&mut self, count: usize) {
+        self.unlisted.0.fetch_add(count, Ordering::Relaxed);
+        let before = std::mem::replace(&mut self.own_unlisted, count);
+        self.unlisted.0.fetch_sub(before, Ordering::Relaxed);
+    }
+
+    async fn run(
+        mut self,
+        mut inputs: watch::Receiver<Inputs>,
+        mut clients: watch::Receiver<Option<Clients>>,
+        failures: SharedFailures<()>,
+    ) {
         let (mut wait, mut failures_in_row) = (INTERVAL, 0);
-        while let Ok(Ok(())) | Err(_) = tokio::time::timeout(wait, inputs.changed()).await {
+        loop {
+            tokio::select! {
+                Ok(()) = inputs.changed() => {}
+                Ok(()) = clients.changed() => {}
+                () = tokio::time::sleep(wait) => {}
+            }
+            let allowed = clients.borrow_and_update().clone();
             let Inputs {
                 client,
                 ports,
                 is_complete,
             } = inputs.borrow_and_update().clone();
-            let Some(client) = client else {
-                self.unlisted.0.store(0, Ordering::Relaxed);
+            let Some((client, allowed)) = client.zip(allowed) else {
+                self.set_unlisted(0);
                 failures.retain(|()| false);
                 (wait, failures_in_row) = (INTERVAL, 0);
                 continue;
             };
             let action = format!("write NetworkPolicy {}/{}", self.namespace, self.name);
-            let write = self.write(&client, &ports, is_complete);
+            let write = self.write(&client, &allowed, &ports, is_complete);
             let write = Box::pin(write.map_err(|failure| failure.during(action)));
             if let Err(failure) = failures.attempt((), write).await {
                 tracing::warn!(
@@ -169,7 +195,7 @@ impl Writer {
             }
             if self.is_wanted != Some(false) {
                 let unlisted = ports.difference(&self.listed).count();
-                self.unlisted.0.store(unlisted, Ordering::Relaxed);
+                self.set_unlisted(unlisted);
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -178,6 +204,7 @@ impl Writer {
     async fn write(
         &mut self,
         client: &Client,
+        clients: &Clients,
         ports: &BTreeSet<PortKey>,
         is_complete: bool,
     ) -> Result<(), Failure> {
@@ -193,18 +220,36 @@ impl Writer {
         } else {
             BTreeSet::new()
         };
-        let desired = rules(&selected);
-        if desired != current {
-            let params = PatchParams {
-                field_manager: Some(FIELD_MANAGER.into()),
-                ..PatchParams::default()
-            };
-            // Unlike an apply, a merge does not create the policy.
-            let patch = Patch::Merge(json!({"spec": {"ingress": desired}}));
-            with_timeout(api.patch(&self.name, &params, &patch)).await?;
-            self.listed = selected;
+        let desired = rules(&selected, clients);
+        if desired == current {
+            return Ok(());
         }
+        if let Err(failure) = self.patch(&api, desired.as_deref()).await {
+            let must_close = current.is_some_and(|current| !clients.can_keep(&current));
+            if failure.refusal.is_some() && must_close {
+                self.patch(&api, None).await?;
+                self.listed.clear();
+            }
+            return Err(failure);
+        }
+        self.listed = desired.iter().flatten().flat_map(ports_of).collect();
         Ok(())
+    }
+
+    async fn patch(
+        &self,
+        api: &Api<NetworkPolicy>,
+        rules: Option<&[NetworkPolicyIngressRule]>,
+    ) -> Result<(), Failure> {
+        let params = PatchParams {
+            field_manager: Some(FIELD_MANAGER.into()),
+            ..PatchParams::default()
+        };
+        // Unlike an apply, a merge does not create the policy.
+        let patch = Patch::Merge(json!({"spec": {"ingress": rules}}));
+        with_timeout(api.patch(&self.name, &params, &patch))
+            .await
+            .map(drop)
     }
 }
 
@@ -232,19 +277,14 @@ fn select(
     by_age.take(PORTS_MAX).copied().collect()
 }
 
-/// The rules that open exactly these ports. A rule without ports would open all of them.
-fn rules(ports: &BTreeSet<PortKey>) -> Option<Vec<NetworkPolicyIngressRule>> {
+/// The rules that open exactly these ports.
+fn rules(ports: &BTreeSet<PortKey>, clients: &Clients) -> Option<Vec<NetworkPolicyIngressRule>> {
     let entries = ports.iter().map(|key| NetworkPolicyPort {
         port: Some(IntOrString::Int(key.port.into())),
         protocol: Some(key.transport.as_str().into()),
         end_port: None,
     });
-    (!ports.is_empty()).then(|| {
-        vec![NetworkPolicyIngressRule {
-            from: None,
-            ports: Some(entries.collect()),
-        }]
-    })
+    clients.rules(entries.collect())
 }
 
 fn ports_of(rule: &NetworkPolicyIngressRule) -> impl Iterator<Item = PortKey> {
@@ -267,9 +307,9 @@ mod tests {
 
     #[test]
     fn the_rules_open_only_the_ports_of_gateways() {
-        assert_eq!(rules(&BTreeSet::new()), None);
+        assert_eq!(rules(&BTreeSet::new(), &Clients::All), None);
         let ports = BTreeSet::from([PortKey::tcp(2500), PortKey::udp(9000)]);
-        let written = rules(&ports).unwrap();
+        let written = rules(&ports, &Clients::All).unwrap();
         let entries = json!([{"port": 2500, "protocol": "TCP"}, {"port": 9000, "protocol": "UDP"}]);
         assert_eq!(json!(written), json!([{"ports": entries}]));
         assert_eq!(ports_of(&written[0]).collect::<BTreeSet<_>>(), ports);

@@ -4,6 +4,7 @@
 
 mod console;
 mod platforms;
+mod pools;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -97,7 +98,31 @@ fn the_error_for_an_invalid_value_contains_its_name() {
     for (value, name) in [
         ("operator.replicas=2", "/operator/replicas"),
         ("operator.replica=3", "replica"),
-        ("pool.shards=0", "/pool/shards"),
+        ("pool.shards=-1", "/pool/shards"),
+        ("pool.gatewayClass=a", "/pool/gatewayClass"),
+        (
+            "pool.service.loadBalancerSourceRanges={10.0.0.0/33}",
+            "loadBalancerSourceRanges",
+        ),
+        ("pool.service.nodePorts[0].port=80", "nodePort"),
+        (
+            "pool.allowedClients[0].podSelector.matchLabel.a=b",
+            "matchLabel",
+        ),
+        (
+            "pool.allowedClients[0].ipBlock.cidr=10.0.0.0/8,networkPolicy.enabled=false",
+            "pool.allowedClients needs",
+        ),
+        ("pools[0].shards=1", "name"),
+        ("pools[0].name=default", "pools[0].name"),
+        (
+            "pools[0].name=a,pools[0].gatewayClass=shardway",
+            "pools[0].gatewayClass",
+        ),
+        (
+            "pools[0].name=a,pools[0].formatLevel=4",
+            "/pools/0/formatLevel",
+        ),
         ("pool.name=UPPER", "/pool/name"),
         ("pool.service.type=Loadbalancer", "/pool/service/type"),
         ("image.pullPolicy=Sometimes", "/image/pullPolicy"),
@@ -252,14 +277,14 @@ fn monitoring_uses_the_prometheus_operator_if_it_is_installed() {
         String::from_utf8(run(Command::new(&helm).args(arguments).arg(chart())).stdout).unwrap();
     let texts = [rendered(&helm, &[values]), with_crds];
     for (part, expected) in [
-        ("kind: PodMonitor", [0, 2]),
+        ("kind: PodMonitor", [0, 3]),
         ("kind: PrometheusRule", [0, 1]),
         ("prometheus.io/scrape", [2, 0]),
         ("grafana_dashboard", [4, 4]),
         ("https://wiki.test/ShardwayNoLeader.md", [1, 1]),
         ("http://otel:4444", [2, 2]),
         ("metrics: false", [1, 1]),
-        ("metadata.name: monitoring", [2, 2]),
+        ("metadata.name: monitoring", [3, 3]),
     ] {
         assert_eq!(
             texts.each_ref().map(|text| text.matches(part).count()),

@@ -1,15 +1,15 @@
 //! What the objects of an additional pool have beyond those of the main one. [pure]
 
 use api::{PoolKey, PoolNumber};
-use api_pool::{ShardPool, shards_name};
+use api_pool::ShardPool;
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetOrdinals};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 
-use super::stateful_set::PodSettings;
+use super::guards::Guards;
 use crate::difference::set_applied_hash;
-use crate::labels::MAIN_POOL;
+use crate::labels::{MAIN_POOL, SHARD_OF};
 
 /// Keeps an additional ShardPool while it has Gateways.
 pub(super) const FINALIZER: &str = "shardway.dev/gateways-exist";
@@ -19,23 +19,10 @@ pub(super) const FINALIZER: &str = "shardway.dev/gateways-exist";
 pub(super) struct Additional {
     pub(super) main: PoolKey,
     pub(super) number: PoolNumber,
+    pub(super) guards: Guards,
 }
 
 impl Additional {
-    /// Returns the settings of its pods, whose routes must not reach the main pool either.
-    pub(super) fn pod_settings(&self, mut settings: PodSettings) -> PodSettings {
-        let PoolKey { namespace, name } = &self.main;
-        settings
-            .protected
-            .push(format!("{}.{namespace}.svc", shards_name(name)));
-        settings
-    }
-
-    pub(super) fn label_pods(&self, pool: &mut ShardPool) {
-        let labels = &mut pool.spec.pod_labels;
-        labels.insert(MAIN_POOL.into(), self.main.name.to_string());
-    }
-
     /// Numbers the pods as their shards are numbered.
     pub(super) fn set_ordinals(&self, set: &mut StatefulSet) {
         let start = Some(self.number.shard(0).0.cast_signed());
@@ -62,6 +49,21 @@ impl Additional {
             .and_then(|labels| labels.get(MAIN_POOL));
         label.is_some_and(|main| self.main.name == *main)
     }
+}
+
+/// Returns a pool whose pods have the labels of their installation.
+pub(super) fn with_pod_labels(pool: &ShardPool, additional: Option<&Additional>) -> ShardPool {
+    let main = additional.map_or_else(
+        || pool.name_any(),
+        |additional| additional.main.name.to_string(),
+    );
+    let mut pool = pool.clone();
+    let labels = &mut pool.spec.pod_labels;
+    if additional.is_some() {
+        labels.insert(MAIN_POOL.into(), main.clone());
+    }
+    labels.insert(SHARD_OF.into(), main);
+    pool
 }
 
 pub(super) fn has_finalizer(pool: &ShardPool) -> bool {

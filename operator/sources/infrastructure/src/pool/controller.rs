@@ -1,18 +1,26 @@
 //! The handle of the controller, and its watches.
 
-use api::{PoolKey, PoolNumber, ShardId};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use api::{PoolKey, PoolNumber, PortKey, ShardId};
 use api_pool::{PoolSize, shards_name};
+use api_telemetry::metrics::Source;
 use kube::Client;
 use kube::api::ListParams;
 use operator_kubernetes::ApiServer;
 use tokio::sync::{mpsc, watch};
 
+use crate::clients::Clients;
 use crate::failures::FailedWrite;
+use crate::labels::{MAIN_POOL, POOL};
 use crate::pool::additional::Additional;
 use crate::pool::events::EventRecorder;
+use crate::pool::guards::Guards;
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
+use crate::port_list::{PortList, Unlisted};
 use crate::shards::ShardPods;
 use crate::tasks::Tasks;
 use crate::watch::Watches;
@@ -28,6 +36,8 @@ struct Installation {
     settings: PodSettings,
     replica: String,
     pods: watch::Receiver<Option<ShardPods>>,
+    guards: Guards,
+    unlisted: Arc<Unlisted>,
 }
 
 /// A handle of the controller of one pool, which stops when the handle is dropped. Its methods return at once.
@@ -36,6 +46,8 @@ pub struct PoolController {
     inputs: watch::Sender<Inputs>,
     specs: watch::Receiver<Option<PoolSpec>>,
     failing: watch::Receiver<Vec<String>>,
+    clients: watch::Receiver<Option<Clients>>,
+    port_list: Option<PortList>,
     _tasks: Tasks,
 }
 
@@ -56,44 +68,77 @@ impl PoolController {
             settings,
             replica: replica.to_owned(),
             pods,
+            guards: Guards::default(),
+            unlisted: Arc::default(),
         };
         Self::start_in(installation, pool, None)
     }
 
+    /// Sets the guards of the installation. Call it on the main pool, before any other method.
+    #[must_use]
+    pub fn with_guards(mut self, guards: Guards) -> Self {
+        let list = guards.port_list.clone();
+        self.installation.guards = guards;
+        self.with_port_list(list)
+    }
+
     /// As [`PoolController::start`], for another pool of the same installation.
+    #[must_use]
     pub fn start_additional(&self, name: &str, number: PoolNumber) -> Self {
-        let main = self.installation.main_pool.clone();
-        let pool = PoolKey::new(&main.namespace, name);
-        Self::start_in(
-            self.installation.clone(),
-            pool,
-            Some(Additional { main, number }),
-        )
+        let (main, guards) = (
+            self.installation.main_pool.clone(),
+            self.installation.guards.clone(),
+        );
+        let (pool, list) = (
+            PoolKey::new(&main.namespace, name),
+            guards.port_list_of(name),
+        );
+        let additional = Additional {
+            main,
+            number,
+            guards,
+        };
+        Self::start_in(self.installation.clone(), pool, Some(additional)).with_port_list(list)
+    }
+
+    fn with_port_list(mut self, name: Option<String>) -> Self {
+        self.port_list = name.map(|name| {
+            PortList::start(
+                &self.installation.main_pool.namespace,
+                &name,
+                self.installation.guards.is_port_list_automatic,
+                self.clients.clone(),
+                Arc::clone(&self.installation.unlisted),
+            )
+        });
+        self
     }
 
     fn start_in(installation: Installation, pool: PoolKey, additional: Option<Additional>) -> Self {
         let (inputs, inputs_receiver) = watch::channel(Inputs::default());
         let (spec, specs) = watch::channel(None);
         let mut tasks = Tasks::default();
-        // The names of the main pool's watches are in the committed state.
-        let (owner, settings) = match &additional {
-            None => ("the pool".to_owned(), installation.settings.clone()),
-            Some(additional) => (
-                format!("pool {}", pool.name),
-                additional.pod_settings(installation.settings.clone()),
-            ),
-        };
-        let events = start_watches(&installation.api_server, &pool, &owner, &mut tasks);
+        let events = start_watches(
+            &installation.api_server,
+            &pool,
+            additional.as_ref(),
+            &mut tasks,
+        );
         let recorder = EventRecorder::start(&installation.replica, &mut tasks);
-        let pods = installation.pods.clone();
+        let (pods, settings) = (installation.pods.clone(), installation.settings.clone());
         let reconciler = Reconciler::new(pool, additional, settings, recorder, spec, pods);
-        let failing = reconciler.failing.subscribe();
+        let (failing, clients) = (
+            reconciler.failing.subscribe(),
+            reconciler.clients.subscribe(),
+        );
         tasks.spawn("shard-pool", reconciler.run(inputs_receiver, events));
         Self {
             installation,
             inputs,
             specs,
             failing,
+            clients,
+            port_list: None,
             _tasks: tasks,
         }
     }
@@ -110,6 +155,9 @@ impl PoolController {
 
     /// Sets the client of a leader's term, or stops to write. Forgets all other inputs.
     pub fn lead(&self, client: Option<Client>) {
+        if let Some(list) = &self.port_list {
+            list.lead(client.clone());
+        }
         self.inputs.send_replace(Inputs {
             client,
             ..Inputs::default()
@@ -134,8 +182,28 @@ impl PoolController {
             .send_if_modified(|inputs| std::mem::replace(&mut inputs.size, size) != inputs.size);
     }
 
-    /// Sets the failed writes of other controllers, for the status and for Events.
-    pub fn set_failures(&self, failures: Vec<FailedWrite>) {
+    /// Whether the pool lists target ports in a NetworkPolicy.
+    pub fn lists_ports(&self) -> bool {
+        self.port_list.is_some()
+    }
+
+    /// Sets the target ports of the known Gateways. No port is removed unless `is_complete`.
+    pub fn set_ports(&self, ports: &BTreeSet<PortKey>, is_complete: bool) {
+        if let Some(list) = &self.port_list {
+            list.set(ports.clone(), is_complete);
+        }
+    }
+
+    /// Returns the metric of the ports that the lists of all pools lack, if they have lists.
+    pub fn metrics(&self) -> Option<Arc<dyn Source>> {
+        let unlisted: Arc<dyn Source> = self.installation.unlisted.clone();
+        self.lists_ports().then_some(unlisted)
+    }
+
+    /// Sets the failed writes of other controllers, for the status and for Events. Adds that of the
+    /// pool's list of ports, so call it regularly.
+    pub fn set_failures(&self, mut failures: Vec<FailedWrite>) {
+        failures.extend(self.port_list.iter().flat_map(PortList::failures));
         self.inputs.send_if_modified(|inputs| {
             std::mem::replace(&mut inputs.failures, failures) != inputs.failures
         });
@@ -151,9 +219,12 @@ impl PoolController {
 fn start_watches(
     api_server: &ApiServer,
     pool: &PoolKey,
-    owner: &str,
+    additional: Option<&Additional>,
     tasks: &mut Tasks,
 ) -> mpsc::Receiver<WatchEvent> {
+    // The names of the main pool's watches are in the committed state.
+    let owner =
+        &additional.map_or_else(|| "the pool".to_owned(), |_| format!("pool {}", pool.name));
     let (events, receiver) = mpsc::channel(EVENTS_MAX);
     let mut watches = Watches {
         api_server,
@@ -170,5 +241,15 @@ fn start_watches(
     watches.start(namespace, &by_name(&pool.name), WatchEvent::Pool);
     watches.start(namespace, &shards, WatchEvent::StatefulSet);
     watches.start(namespace, &shards, WatchEvent::Service);
+    if let Some(Additional { main, guards, .. }) = additional {
+        let labels = format!("{POOL}={},{MAIN_POOL}={}", pool.name, main.name);
+        let ours = ListParams::default().labels(&labels);
+        if guards.has_budgets {
+            watches.start(namespace, &ours, WatchEvent::Budget);
+        }
+        if guards.has_policies {
+            watches.start(namespace, &ours, WatchEvent::Policy);
+        }
+    }
     receiver
 }

@@ -1,6 +1,5 @@
-//! The task that writes the StatefulSet of the shards, its headless Service, and the status of the ShardPool.
+//! The task that writes the StatefulSet of the shards, their other objects, and the status of the ShardPool.
 
-use std::fmt::Debug;
 use std::time::Duration;
 
 use api::condition::Reason;
@@ -8,32 +7,32 @@ use api::{PoolKey, PoolNumber};
 use api_pool::{LOAD_BALANCER_DELAY, PoolSize, ShardPool, shards_name};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
-use k8s_openapi::serde::de::DeserializeOwned;
 use kube::api::{Patch, PatchParams};
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource};
-use serde::Serialize;
 use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use crate::difference::applied_hash;
+use crate::clients::Clients;
 use crate::failures::FailedWrite;
-use crate::labels::POOL;
-use crate::pool::additional::{Additional, FINALIZER, has_finalizer};
+use crate::pool::additional::{Additional, FINALIZER, has_finalizer, with_pod_labels};
 use crate::pool::events::EventRecorder;
 use crate::pool::gates::Gates;
+use crate::pool::guards::clients_problem;
 use crate::pool::pods;
 use crate::pool::retries::{Retries, Target};
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
 use crate::pool::status::{FAILURES_MAX, Facts, PoolSpec, WriteFacts, replicas, status, target};
 use crate::pool::update_order::{Newest, Update, UpdateOrder};
-use crate::requests::{FIELD_MANAGER, apply, with_timeout};
+use crate::pool::writes::{GuardObjects, apply_changed};
+use crate::requests::{FIELD_MANAGER, with_timeout};
 use crate::shards::{PoolPods, ShardPods};
 use crate::store::{ObjectRef, ObjectStore};
 use crate::tasks::sleep_until;
@@ -64,6 +63,8 @@ pub(super) enum WatchEvent {
     Pool(Box<watcher::Event<ShardPool>>),
     StatefulSet(Box<watcher::Event<StatefulSet>>),
     Service(Box<watcher::Event<Service>>),
+    Budget(Box<watcher::Event<PodDisruptionBudget>>),
+    Policy(Box<watcher::Event<NetworkPolicy>>),
     CaughtUp(operator_kubernetes::CaughtUp),
 }
 
@@ -76,6 +77,9 @@ pub(super) struct Reconciler {
     pools: ObjectStore<ShardPool>,
     stateful_sets: ObjectStore<StatefulSet>,
     services: ObjectStore<Service>,
+    guards: GuardObjects,
+    /// The clients for the list of target ports; `None` while this term must not write the list.
+    pub(super) clients: watch::Sender<Option<Clients>>,
     spec: watch::Sender<Option<PoolSpec>>,
     /// The messages of the writes that fail now.
     pub(super) failing: watch::Sender<Vec<String>>,
@@ -109,6 +113,8 @@ impl Reconciler {
             pools: ObjectStore::new(vec![None]),
             stateful_sets: ObjectStore::new(vec![None]),
             services: ObjectStore::new(vec![None]),
+            guards: GuardObjects::new(),
+            clients: watch::Sender::default(),
             spec,
             failing: watch::Sender::default(),
             next_status: Instant::now(),
@@ -145,6 +151,7 @@ impl Reconciler {
                 (wake_at, self.gates, self.retries, self.leads_since) = Default::default();
                 self.order = UpdateOrder::new(number_of(self.additional.as_ref()));
                 self.recorder.forget_failures();
+                self.publish_clients(None);
                 self.failing.send_replace(Vec::new());
                 continue;
             };
@@ -168,6 +175,8 @@ impl Reconciler {
             WatchEvent::Pool(event) => drop(self.pools.apply(0, *event)),
             WatchEvent::StatefulSet(event) => drop(self.stateful_sets.apply(0, *event)),
             WatchEvent::Service(event) => drop(self.services.apply(0, *event)),
+            WatchEvent::Budget(event) => drop(self.guards.budgets.apply(0, *event)),
+            WatchEvent::Policy(event) => drop(self.guards.policies.apply(0, *event)),
         }
     }
 
@@ -181,6 +190,11 @@ impl Reconciler {
             *published = spec;
             is_changed
         });
+    }
+
+    fn publish_clients(&self, clients: Option<Clients>) {
+        self.clients
+            .send_if_modified(|published| std::mem::replace(published, clients) != *published);
     }
 
     fn pool_ref(&self) -> ObjectRef {
@@ -199,6 +213,7 @@ impl Reconciler {
         let Some(mut pool) =
             pool.filter(|pool| pool.metadata.deletion_timestamp.is_none() || has_finalizer(pool))
         else {
+            self.publish_clients(None);
             self.failing.send_replace(Vec::new());
             return None;
         };
@@ -214,6 +229,8 @@ impl Reconciler {
         }
         let is_held = is_in_use && has_finalizer(&pool);
         self.leads_since.get_or_insert_with(Instant::now);
+        // First, so that a new pod never lacks its budget, and a restriction waits for nothing.
+        Box::pin(self.apply_guards(client, &pool, is_held)).await;
         let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs, is_held)).await;
         let update = applied.as_ref().copied().unwrap_or_default();
         // After the StatefulSet, because an open gate lets Kubernetes replace the next pod. Also if it was refused: drains wait for the gates.
@@ -237,11 +254,7 @@ impl Reconciler {
             .await;
         }
         // Its objects have their owner again, so Kubernetes deletes them with the ShardPool.
-        let are_owned = applied.is_ok()
-            && ![Target::StatefulSet, Target::Service]
-                .iter()
-                .any(|target| self.retries.has_failed(*target));
-        if !is_in_use && are_owned && has_finalizer(&pool) {
+        if !is_in_use && applied.is_ok() && self.are_objects_written() && has_finalizer(&pool) {
             Box::pin(self.write_finalizer(client, &mut pool, false)).await;
             if pool.metadata.deletion_timestamp.is_some() && !has_finalizer(&pool) {
                 return None;
@@ -257,6 +270,44 @@ impl Reconciler {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    /// Writes the budget and the NetworkPolicies of an additional pool.
+    async fn apply_guards(&mut self, client: &Client, pool: &ShardPool, is_held: bool) {
+        let mut has_list = true;
+        if let Some(additional) = &self.additional {
+            let retries = &mut self.retries;
+            Box::pin(
+                self.guards
+                    .apply(client, pool, additional, retries, is_held),
+            )
+            .await;
+            let name = additional.guards.port_list_of(&self.pool.name);
+            let key = name.map(|name| ObjectRef::new(&self.pool.namespace, &name));
+            let list = key.and_then(|key| self.guards.policies.get(&key));
+            has_list = list.is_some_and(|list| additional.has_created(&list.metadata));
+        }
+        self.publish_clients(has_list.then(|| Clients::of(&pool.spec.allowed_clients)));
+    }
+
+    /// Whether each object of the pool is as it was last desired.
+    fn are_objects_written(&self) -> bool {
+        // A refused restriction must not keep the pool: the closed policy takes its place.
+        let ranges = if self.retries.is_refused(Target::Ranges) {
+            Target::ClosedRanges
+        } else {
+            Target::Ranges
+        };
+        let targets = [
+            Target::StatefulSet,
+            Target::Service,
+            Target::Budget,
+            Target::PortList,
+            ranges,
+        ];
+        !targets
+            .iter()
+            .any(|target| self.retries.has_failed(*target))
     }
 
     /// Why this pool writes nothing: its ShardPool is that of another installation in the namespace.
@@ -313,6 +364,9 @@ impl Reconciler {
             // Otherwise, the store would keep a ShardPool that this write has deleted.
             if is_wanted || written.metadata.deletion_timestamp.is_none() {
                 self.pools.update(written.clone());
+            } else {
+                let key = self.pool_ref();
+                self.pools.delete(&key, written.metadata.uid.as_deref());
             }
             *pool = written;
         }
@@ -380,7 +434,13 @@ impl Reconciler {
             .failures
             .iter()
             .map(|message| FailedWrite::new(message));
-        let failed: Vec<FailedWrite> = (self.retries.failed())
+        let guards = self
+            .additional
+            .as_ref()
+            .map(|additional| &additional.guards);
+        let of_clients = clients_problem(pool, guards).map(|message| FailedWrite::new(&message));
+        let failed: Vec<FailedWrite> = (of_clients.into_iter())
+            .chain(self.retries.failed())
             .chain(of_gateways)
             .chain(inputs.failures.iter().cloned())
             .collect();
@@ -466,10 +526,7 @@ impl Reconciler {
             inputs.shards_in_use.map(|in_use| in_use.max(reached)),
             current,
         );
-        let mut labelled = pool.clone();
-        if let Some(additional) = &self.additional {
-            additional.label_pods(&mut labelled);
-        }
+        let labelled = with_pod_labels(pool, self.additional.as_ref());
         let (template, now) = (template(&labelled, &self.settings), self.started.elapsed());
         let update = self.order.next(
             pods,
@@ -538,55 +595,6 @@ impl Reconciler {
     }
 }
 
-/// Applies an object if it needs a write, and no delay after a failure forbids it. Returns whether
-/// it was written.
-async fn apply_changed<K>(
-    client: &Client,
-    (pool, additional): (&str, Option<&Additional>),
-    store: &mut ObjectStore<K>,
-    retries: &mut Retries,
-    target: Target,
-    desired: K,
-) -> bool
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
-        + Clone
-        + DeserializeOwned
-        + Serialize
-        + Debug,
-{
-    if !store.needs_write(&desired) {
-        retries.forget(target);
-        return false;
-    }
-    let is_managed = |meta: &ObjectMeta| {
-        additional.map_or_else(
-            || is_managed(meta, pool),
-            |additional| additional.has_created(meta),
-        )
-    };
-    let uid = store
-        .get(&ObjectRef::of(desired.meta()))
-        .map(Resource::meta)
-        .filter(|meta| is_managed(meta))
-        .and_then(|meta| meta.uid.clone());
-    let input = applied_hash(&desired).cloned().unwrap_or_default();
-    let write = apply(client, is_managed, desired.clone(), uid);
-    let Some(answer) = retries.attempt(target, &input, write).await else {
-        return false;
-    };
-    store.written(&desired, answer);
-    true
-}
-
 fn number_of(additional: Option<&Additional>) -> PoolNumber {
     additional.map_or(PoolNumber::MAIN, |additional| additional.number)
-}
-
-/// Whether an object was created for the main ShardPool.
-fn is_managed(meta: &ObjectMeta, pool: &str) -> bool {
-    let labels = meta.labels.as_ref();
-    let is_labelled = labels.is_some_and(|of| of.get(POOL).is_some_and(|name| name == pool));
-    let mut owners = meta.owner_references.iter().flatten();
-    is_labelled && owners.any(|of| of.kind == api::Kind::ShardPool.name() && of.name == pool)
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use api::condition::Reason;
 use api::{Backoff, ShardId};
 use tokio::time::Instant;
 
@@ -19,6 +20,12 @@ const WAIT_MIN: Duration = Duration::from_millis(100);
 pub(super) enum Target {
     StatefulSet,
     Service,
+    Budget,
+    /// The NetworkPolicy with the ranges of target ports.
+    Ranges,
+    /// The same without rules, after a restriction was refused.
+    ClosedRanges,
+    PortList,
     Gate(ShardId),
     Zone(ShardId),
     Repair(ShardId),
@@ -26,7 +33,7 @@ pub(super) enum Target {
     Status,
 }
 
-/// Bound: four writes for the pool, and three for each shard.
+/// Bound: eight writes for the pool, and three for each shard.
 #[derive(Debug, Default)]
 pub(super) struct Retries {
     delays: BTreeMap<Target, Delay>,
@@ -129,6 +136,12 @@ impl Retries {
 
     pub(super) fn has_failed(&self, target: Target) -> bool {
         self.failures.contains(&target)
+    }
+
+    /// Whether the API server has refused a write, so that a retry is unlikely to succeed.
+    pub(super) fn is_refused(&self, target: Target) -> bool {
+        let problem = self.failures.problem(&target);
+        problem.is_some_and(|problem| problem.reason != Reason::WriteFailed)
     }
 
     /// Whether a write has failed, but too briefly for a report.

@@ -1,5 +1,7 @@
 //! The StatefulSet of the shards, and its headless Service. [pure]
 
+use std::collections::BTreeMap;
+
 use api_pool::{ClientLimits, Drain, ShardPool, shards_name};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
@@ -158,7 +160,7 @@ pub(crate) fn headless_service(pool: &ShardPool) -> Result<Service, PoolError> {
 }
 
 /// Metadata without the name. The ShardPool is the owner, so that Kubernetes deletes the objects together with it.
-fn metadata(pool: &ShardPool) -> Value {
+pub(super) fn metadata(pool: &ShardPool) -> Value {
     let name = pool.metadata.name.as_deref().unwrap_or_default();
     json!({
         "namespace": pool.metadata.namespace,
@@ -174,8 +176,11 @@ fn metadata(pool: &ShardPool) -> Value {
     })
 }
 
-fn selector(pool: &str) -> Value {
-    json!({"app.kubernetes.io/name": APP, POOL: pool})
+pub(super) fn selector(pool: &str) -> BTreeMap<String, String> {
+    let labels = [("app.kubernetes.io/name", APP), (POOL, pool)];
+    labels
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into()
 }
 
 fn pod_labels(pool: &str) -> Value {

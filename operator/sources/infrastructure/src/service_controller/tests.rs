@@ -13,6 +13,7 @@ use fake::FakeApiServer;
 
 mod admission;
 mod fake;
+mod pools;
 
 const SERVICES: &str = "services";
 const SLICES: &str = "endpointslices";

@@ -111,22 +111,24 @@ fn ingress_allows_the_ambient_mesh_and_extra_rules() {
     let rule = json!({"ports": [{"port": 4191}]});
     let values = format!("--set-json=networkPolicy.extraIngress=[{rule}]");
     let all = objects(&helm, &[&values]);
-    // The operator writes the rules of the third one.
+    // The operator writes the rules of the list.
     let policies =
         of_kind(&all, "NetworkPolicy").filter(|policy| policy["metadata"]["name"] != PORT_LIST);
     let policies: Vec<_> = policies.collect();
-    assert_eq!(policies.len(), 2);
+    assert_eq!(policies.len(), 3);
     for policy in policies {
         let rules = policy["spec"]["ingress"].as_array().unwrap();
         assert_eq!(rules.last(), Some(&rule));
         let mut between_pods = rules.iter().filter(|rule| allows(rule, 7000)).peekable();
-        assert!(between_pods.peek().is_some());
+        // The operator opens the target ports of additional pools.
+        let has_ranges = policy["metadata"]["name"] != "shardway-pools";
+        assert_eq!(between_pods.peek().is_some(), has_ranges);
         assert!(between_pods.all(|rule| allows(rule, 15008)));
     }
 }
 
 #[test]
-fn the_operator_may_write_only_the_list_of_ports_and_only_if_it_exists() {
+fn the_operator_gets_the_name_of_the_list_of_ports_only_if_it_exists() {
     let Some(helm) = helm() else { return };
     let amazon = "--api-versions=networking.k8s.aws/v1alpha1";
     for (arguments, has_list) in [
@@ -141,26 +143,10 @@ fn the_operator_may_write_only_the_list_of_ports_and_only_if_it_exists() {
         let list = all
             .iter()
             .find(|object| object["metadata"]["name"] == PORT_LIST);
-        let rules = all
-            .iter()
-            .filter_map(|role| role["rules"].as_array())
-            .flatten();
-        let rules: Vec<_> = rules
-            .filter(|rule| rule["resources"][0] == "networkpolicies")
-            .collect();
         let variables = pod(&all, "StatefulSet")["spec"]["containers"][0]["env"].to_string();
-        let found = [
-            list.is_some(),
-            !rules.is_empty(),
-            variables.contains(PORT_LIST),
-        ];
-        assert_eq!(found, [has_list; 3], "{arguments:?}");
+        let found = [list.is_some(), variables.contains(PORT_LIST)];
+        assert_eq!(found, [has_list; 2], "{arguments:?}");
         assert!(list.is_none_or(|list| list["spec"].get("ingress").is_none()));
-        assert!(
-            rules
-                .iter()
-                .all(|rule| rule["resourceNames"] == json!([PORT_LIST]))
-        );
     }
 }
 
@@ -174,7 +160,8 @@ fn each_service_has_its_own_selector_and_finds_the_pods_of_earlier_releases() {
     });
     assert_eq!(pod(&all, "StatefulSet")["metadata"]["labels"], released);
     let mut seen = Vec::new();
-    for service in of_kind(&all, "Service") {
+    let services = of_kind(&all, "Service");
+    for service in services.filter(|service| service["metadata"]["name"] != "shardway-pools") {
         let selector = service["spec"]["selector"].as_object().unwrap();
         assert!(
             selector

@@ -876,7 +876,7 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
             yes(types::DEGRADED, "ShardPool",
                 "Writes fail that no Gateway reports: of the pool's objects and pods, of the \
                  objects of a deleted Gateway, of the Service of an XBackend, of the finalizer of \
-                 a GatewayClass, or of the NetworkPolicy with the target ports.")
+                 a GatewayClass, or of the NetworkPolicy with the target ports. Or `spec.allowedClients` is invalid or not enforced.")
                 .fix("Remove the causes in the message."),
             warning("ShardPool, XBackend",
                 "A write has failed. The note has the object and the message of the API server.")

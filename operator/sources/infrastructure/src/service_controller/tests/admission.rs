@@ -576,7 +576,9 @@ async fn the_list_of_ports_is_retried_soon_and_stays_empty_with_the_amazon_cni()
             fake.put("networking.k8s.aws", api);
         }
         fake.fail(500, "lost", 1);
-        let list = crate::PortList::start("system", "ports", is_automatic);
+        let (_clients, all) = watch::channel(Some(crate::clients::Clients::All));
+        let list =
+            crate::port_list::PortList::start("system", "ports", is_automatic, all, Arc::default());
         list.lead(Some(fake.client()));
         list.set([api::PortKey::tcp(2500)].into(), true);
         pass(3).await;

@@ -290,7 +290,9 @@ fn merge(object: &mut Value, patch: Value) {
 }
 
 /// Kinds that support lists.
-const KINDS: [&str; 5] = [
+const KINDS: [&str; 7] = [
+    "networkpolicies",
+    "poddisruptionbudgets",
     "services",
     "endpointslices",
     "pods",
