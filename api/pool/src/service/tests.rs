@@ -94,3 +94,40 @@ fn labels_of_a_gateway_are_added_to_those_of_the_pool() {
     let expected = [("a".into(), "x".into()), ("b".into(), "z".into())];
     assert_eq!(settings.labels, expected.into());
 }
+
+#[test]
+fn a_gateway_can_only_narrow_the_source_ranges_of_its_pool() {
+    let pool = ServiceSettings {
+        load_balancer_source_ranges: vec!["10.0.0.0/8".into(), "fd00::/8".into()],
+        ..ServiceSettings::default()
+    };
+    for (text, expected) in [
+        ("{}", Ok("10.0.0.0/8 fd00::/8")),
+        ("loadBalancerSourceRanges: []", Ok("10.0.0.0/8 fd00::/8")),
+        ("loadBalancerSourceRanges: [10.1.0.0/16]", Ok("10.1.0.0/16")),
+        ("loadBalancerSourceRanges: [10.0.0.0/7]", Err("admits only")),
+        ("loadBalancerSourceRanges: ['::/0']", Err("admits only")),
+        ("loadBalancerSourceRanges: [10.0.0.1]", Err("a network")),
+        ("type: NodePort", Err("ignores")),
+    ] {
+        match (pool.overridden(&data(text)), expected) {
+            (Ok(merged), Ok(ranges)) => {
+                assert_eq!(merged.load_balancer_source_ranges.join(" "), ranges);
+            }
+            (Err(error), Err(part)) => assert!(error.to_string().contains(part), "{error}"),
+            (result, _) => panic!("{text}: {result:?}"),
+        }
+    }
+}
+
+#[test]
+fn node_ports_of_a_gateway_replace_those_of_the_pool() {
+    let fixed = |port: i32| data(&format!("nodePorts: [{{port: {port}, nodePort: 30080}}]"));
+    let pool = pool().overridden(&fixed(80)).unwrap();
+    let ports = |settings: ServiceSettings| -> Vec<i32> {
+        settings.node_ports.iter().map(|fixed| fixed.port).collect()
+    };
+    assert_eq!(ports(pool.overridden(&data("")).unwrap()), [80]);
+    assert_eq!(ports(pool.overridden(&fixed(443)).unwrap()), [443]);
+    assert!(pool.overridden(&fixed(0)).is_err());
+}
