@@ -35,6 +35,7 @@ mod upload;
 mod variants;
 mod verifier;
 mod wake;
+mod zone_shares;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -400,7 +401,8 @@ impl Backends {
                 .as_ref()
                 .is_some_and(|policy| policy.settings.health_check.is_some()),
         );
-        let mut endpoints = Endpoints::new(&backend.endpoints, all, place);
+        let shard_zones = backend.shard_zones.as_ref();
+        let mut endpoints = Endpoints::new(&backend.endpoints, all, place, shard_zones);
         endpoints.policy = policy;
         endpoints.wakeable = self.wakeables.set(key, backend.wake_timeout_ms);
         endpoints.retry_window = backend.retry_constraint.map(|constraint| {

@@ -34,6 +34,7 @@ mod policy_facts;
 mod pools;
 mod port_release;
 mod reconcile;
+mod shard_zones;
 mod tenancy;
 mod tenant_facts;
 mod tenant_status;

@@ -138,6 +138,9 @@ impl Planner {
         let mut plan = Plan::default();
         self.put_tenants_with(committed, &demands, &mut plan);
         self.put_peers(committed, reports, &mut plan);
+        let (versions, allocator) = (&self.versions, &self.allocator);
+        self.shard_zones
+            .put_outdated(committed, versions, allocator, now, reports, &mut plan);
         plan
     }
 

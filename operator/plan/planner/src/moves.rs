@@ -58,6 +58,7 @@ impl Planner {
         }
         let mut plan = Plan::default();
         for step in &steps {
+            self.shard_zones.mark_gateway(&step.gateway);
             let key = FactKey::Placement(step.gateway.clone());
             plan.put(committed, &key, &Fact::Placement(step.placement.clone()));
             for (port, binding) in &step.bindings {

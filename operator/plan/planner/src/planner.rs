@@ -21,6 +21,7 @@ use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
 use crate::plan::{Change, Plan};
 use crate::pools::Pools;
+use crate::shard_zones::ShardZones;
 use crate::tenancy::Tenancy;
 
 /// Gateways that move to other shards at the same time.
@@ -50,6 +51,7 @@ pub struct Planner {
     pub(crate) port_releases: PortReleases,
     pub(crate) pools: Pools,
     pub(crate) tenancy: Tenancy,
+    pub(crate) shard_zones: ShardZones,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
     /// It has the type of a secret, so that `Debug` hides it.
@@ -90,6 +92,7 @@ impl Planner {
                 (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
             ),
             tenancy: Tenancy::default(),
+            shard_zones: ShardZones::default(),
         }
     }
 
@@ -240,8 +243,11 @@ impl Planner {
                 self.place(committed, gateway, &mut plan);
             }
         }
+        for (gateway, change) in &changes.gateways {
+            self.shard_zones.mark_change(committed, gateway, change);
+        }
         for (key, backend) in &changes.backends {
-            let fact = backend.clone().map(Fact::Backend);
+            let fact = self.shard_zones.fact(committed, key, backend.as_ref());
             plan.put_or_release(committed, FactKey::Backend(key.clone()), fact);
         }
         for (key, certificate) in &changes.certificates {
@@ -562,6 +568,7 @@ impl Planner {
         self.restore_tenancy(committed);
         self.versions.restore(committed);
         self.gc = FactGc::default();
+        self.shard_zones = ShardZones::default();
         self.port_releases.clear();
         self.restart_moves(committed.revision());
     }

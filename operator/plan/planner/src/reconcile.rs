@@ -8,9 +8,9 @@ use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
 use operator_objects::Unread;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
 
-use crate::delta;
 use crate::plan::{Change, Plan};
 use crate::planner::Planner;
+use crate::{delta, shard_zones};
 
 impl Planner {
     /// Plans the difference between all objects and the committed state. Objects that are rejected or unread stay as they are
@@ -45,9 +45,10 @@ impl Planner {
         }
         self.tenancy.settings_changed = true;
         self.put_tenants(committed, &mut plan);
+        self.shard_zones.mark_all(self.versions.translation());
         for (key, backend) in self.versions.translation().backends() {
-            let fact = Fact::Backend(backend.clone());
-            plan.put(committed, &FactKey::Backend(key.clone()), &fact);
+            let fact = self.shard_zones.fact(committed, key, Some(backend));
+            plan.put_or_release(committed, FactKey::Backend(key.clone()), fact);
         }
         for (key, certificate) in self.versions.translation().certificates() {
             let fact = Fact::Certificate(certificate.clone());
@@ -70,9 +71,9 @@ impl Planner {
         }
         // Facts that lost their last reference while another replica led, or none.
         let kept = self.versions.kept_facts(committed);
-        let facts = view::facts(committed.facts())
-            .into_iter()
-            .map(|(key, _)| key);
+        let facts = view::facts(committed.facts());
+        shard_zones::remove_from_kept_facts(committed, self.translation(), &facts, &mut plan);
+        let facts = facts.into_iter().map(|(key, _)| key);
         plan.unreferenced
             .extend(facts.filter(|key| !self.is_referenced(key, &kept)));
         // All objects, because a follower writes no statuses.

@@ -27,6 +27,7 @@ mod http3;
 mod ingresses;
 mod policies;
 mod pools;
+mod shard_zones;
 mod specs;
 mod telemetry;
 mod tenants;

@@ -303,7 +303,7 @@ const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "zone-preferred",
-        description: "3 nodes, fast health checks: make the backend prefer the zone of each shard",
+        description: "3 nodes, fast health checks: make the backend prefer the node, then the zone",
         outage: 2,
         setup: Setup::ThreeNodes,
         run: nodes::planned::zone_preferred,

@@ -1,6 +1,6 @@
 //! The endpoints of a backend as requests see them, and which of them a request goes to.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
@@ -12,6 +12,7 @@ use super::endpoint::{Endpoint, InFlight};
 use super::endpoint_policy::EndpointPolicy;
 use super::retry_window::RetryWindow;
 use super::wake::WakeableBackend;
+use super::zone_shares::{Group, zone_shares};
 
 /// Where this shard runs.
 #[derive(Debug, Clone, Default)]
@@ -31,7 +32,7 @@ pub(super) struct Endpoints {
     /// Those that terminate and serve to their end.
     terminating: Vec<Arc<Endpoint>>,
     /// Parts of the usable ones that this shard is to prefer, the nearest first.
-    near: Vec<Vec<Arc<Endpoint>>>,
+    near: Vec<Preference>,
     /// All, so that those that stay are taken over by the next update, and whether they are ready.
     pub(super) all: Vec<(Arc<Endpoint>, bool)>,
     /// Set if the backend scales to zero.
@@ -44,8 +45,35 @@ pub(super) struct Endpoints {
     by_fingerprint: OnceLock<HashMap<u64, Arc<Endpoint>>>,
 }
 
+/// Groups of endpoints, of which each request draws one. A group has the draws below its number that
+/// no earlier group has; the last group has all that remain.
+#[derive(Debug)]
+struct Preference(Vec<(u32, Vec<Arc<Endpoint>>)>);
+
+impl Preference {
+    fn only(endpoints: Vec<Arc<Endpoint>>) -> Self {
+        Self(vec![(u32::MAX, endpoints)])
+    }
+
+    fn draw(&self, random: u64) -> &[Arc<Endpoint>] {
+        let Some(((_, last), others)) = self.0.split_last() else {
+            return &[];
+        };
+        // Each half of `random` selects an endpoint of the group, so the draw must depend on both.
+        let draw = (random.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u32;
+        let drawn = others.get(others.partition_point(|(end, _)| *end <= draw));
+        drawn.map_or(last, |(_, group)| group)
+    }
+}
+
 impl Endpoints {
-    pub(super) fn new(facts: &[EndpointFact], all: Vec<Arc<Endpoint>>, place: &Place) -> Self {
+    /// `shard_zones` is [`Backend::shard_zones`].
+    pub(super) fn new(
+        facts: &[EndpointFact],
+        all: Vec<Arc<Endpoint>>,
+        place: &Place,
+        shard_zones: Option<&BTreeMap<String, u32>>,
+    ) -> Self {
         let both: Vec<_> = facts.iter().zip(&all).collect();
         let tier = |takes: fn(&EndpointFact) -> bool| {
             let mut tier = both.clone();
@@ -55,9 +83,6 @@ impl Endpoints {
         let usable = tier(|fact| fact.ready)
             .or_else(|| tier(|fact| fact.terminating))
             .unwrap_or_else(|| both.clone());
-        let of_node = preferring(&usable, place.node.as_deref(), |fact| &fact.for_nodes);
-        let of_zone = preferring(&usable, place.zone.as_deref(), |fact| &fact.for_zones);
-        let near = [of_node, of_zone];
         let terminating = both.iter().filter(|(fact, _)| fact.terminating);
         Self {
             terminating: terminating.map(|(_, of)| Arc::clone(of)).collect(),
@@ -66,7 +91,7 @@ impl Endpoints {
             retry_window: None,
             policy: None,
             by_fingerprint: OnceLock::new(),
-            near: near.into_iter().flatten().collect(),
+            near: preferences(&usable, place, shard_zones),
             all: facts
                 .iter()
                 .map(|fact| fact.ready)
@@ -92,6 +117,10 @@ impl Endpoints {
             let new = list.iter().filter_map(|old| new_by_id.get(&old.id));
             new.map(|new| Arc::clone(new)).collect()
         };
+        let map_groups = |Preference(groups): &Preference| {
+            let groups = groups.iter().map(|(end, group)| (*end, map(group)));
+            Preference(groups.collect())
+        };
         Self {
             wakeable: self.wakeable.clone(),
             retry_window: self.retry_window.clone(),
@@ -99,7 +128,7 @@ impl Endpoints {
             by_fingerprint: OnceLock::new(),
             usable: map(&self.usable),
             terminating: map(&self.terminating),
-            near: self.near.iter().map(map).collect(),
+            near: self.near.iter().map(map_groups).collect(),
             all,
         }
     }
@@ -112,12 +141,10 @@ impl Endpoints {
     /// Cost: O(1), unless both of the two are not to be had: then O(endpoints).
     #[inline]
     pub(super) fn choose(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
-        for near in &self.near {
-            if let Some(taken) = two_choices(near, random, tried)
-                .or_else(|| least(near, random, tried, |endpoint| !endpoint.is_ejected()))
-            {
-                return Some(taken);
-            }
+        if !self.near.is_empty()
+            && let Some(taken) = self.choose_near(random, tried)
+        {
+            return Some(taken);
         }
         two_choices(&self.usable, random, tried)
             // One that awaits its first check is better than one that has failed.
@@ -127,6 +154,16 @@ impl Endpoints {
                 })
             })
             .or_else(|| least(&self.usable, random, tried, |_| true))
+    }
+
+    /// Not inlined, so that a backend without hints pays only for one comparison.
+    #[inline(never)]
+    fn choose_near(&self, random: u64, tried: &[u64]) -> Option<InFlight> {
+        self.near.iter().find_map(|preference| {
+            let near = preference.draw(random);
+            two_choices(near, random, tried)
+                .or_else(|| least(near, random, tried, |endpoint| !endpoint.is_ejected()))
+        })
     }
 
     /// The usable endpoint whose label has this fingerprint, unless it is ejected.
@@ -194,6 +231,63 @@ impl Endpoints {
         let loads = self.all.iter().map(|(endpoint, _)| endpoint.load());
         loads.fold(0, u32::saturating_add)
     }
+}
+
+/// What a shard prefers, in the order in which a request tries it.
+fn preferences(
+    usable: &[(&EndpointFact, &Arc<Endpoint>)],
+    place: &Place,
+    shard_zones: Option<&BTreeMap<String, u32>>,
+) -> Vec<Preference> {
+    let zone = place.zone.as_deref();
+    let of_zone = preferring(usable, zone, |fact| &fact.for_zones).map(Preference::only);
+    let Some(shard_zones) = shard_zones else {
+        let of_node = preferring(usable, place.node.as_deref(), |fact| &fact.for_nodes);
+        let of_node = of_node.map(Preference::only);
+        return of_node.into_iter().chain(of_zone).collect();
+    };
+    match zone.and_then(|zone| evenly_loading(usable, zone, shard_zones)) {
+        // If the drawn group fails, the own zone is the best replacement.
+        Some(even) => [even].into_iter().chain(of_zone).collect(),
+        None => Vec::new(),
+    }
+}
+
+/// The endpoints by their hints, with the shares of [`zone_shares`]. `None` if the shard must use
+/// all endpoints alike.
+fn evenly_loading(
+    usable: &[(&EndpointFact, &Arc<Endpoint>)],
+    zone: &str,
+    shard_zones: &BTreeMap<String, u32>,
+) -> Option<Preference> {
+    let mut by_hints: BTreeMap<&[String], Vec<Arc<Endpoint>>> = BTreeMap::new();
+    for (fact, endpoint) in usable {
+        let group = by_hints.entry(&fact.for_zones).or_default();
+        group.push(Arc::clone(endpoint));
+    }
+    // With all shards or all endpoints in one zone, two choices among all endpoints give the same
+    // shares, and also avoid a slow endpoint.
+    if by_hints.len() < 2 || shard_zones.len() < 2 {
+        return None;
+    }
+    let groups: Vec<Group<'_>> = by_hints
+        .iter()
+        .map(|(zones, group)| Group {
+            zones,
+            endpoints: group.len(),
+        })
+        .collect();
+    let shares = zone_shares(zone, shard_zones, &groups)?;
+    let mut sum = 0.0;
+    let used = shares
+        .into_iter()
+        .zip(by_hints.into_values())
+        .filter(|(share, _)| *share > 0.0)
+        .map(|(share, group)| {
+            sum += share;
+            ((sum * f64::from(u32::MAX)) as u32, group)
+        });
+    Some(Preference(used.collect()))
 }
 
 /// Those that name `place`, if all name some: while hints come one by one, the first would get all the requests (as
@@ -270,6 +364,7 @@ fn least(
 mod tests {
     #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use std::collections::BTreeSet;
+    use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
     use api_snapshot::facts::{BackendProtocol, EndpointAddress};
 
@@ -287,6 +382,14 @@ mod tests {
     }
 
     fn endpoints(facts: &[EndpointFact], place: &Place) -> Endpoints {
+        with_shard_zones(facts, place, None)
+    }
+
+    fn with_shard_zones(
+        facts: &[EndpointFact],
+        place: &Place,
+        shard_zones: Option<&BTreeMap<String, u32>>,
+    ) -> Endpoints {
         let tenant = api::TenantId::Namespace("team".into());
         let share = crate::tenancy::shares::Share::new(&Arc::default(), &tenant);
         let all = facts.iter().zip(0..).map(|(fact, id)| {
@@ -294,7 +397,7 @@ mod tests {
             let protocol = BackendProtocol::Http1;
             Endpoint::new(id, address, port, protocol, share.clone(), Arc::default())
         });
-        Endpoints::new(facts, all.collect(), place)
+        Endpoints::new(facts, all.collect(), place, shard_zones)
     }
 
     fn numbers() -> impl Iterator<Item = u64> {
@@ -429,6 +532,56 @@ mod tests {
             let expected = expected.into_iter().collect();
             assert_eq!(chosen(&endpoints, &[]), expected, "{zone:?}");
         }
+    }
+
+    /// A shard in `zone`, of a backend with shards in the zones a and b. Endpoint N has port N.
+    fn in_two_of_three_zones(zone: Option<&str>, hints: &[&str]) -> Endpoints {
+        let facts = (0..).zip(hints).map(|(port, zone)| for_zone(port, zone));
+        let place = Place {
+            zone: zone.map(str::to_owned),
+            ..Place::default()
+        };
+        let shard_zones = [("a".to_owned(), 1), ("b".to_owned(), 1)].into();
+        with_shard_zones(&facts.collect::<Vec<_>>(), &place, Some(&shard_zones))
+    }
+
+    #[test]
+    fn shards_in_two_zones_load_the_endpoints_of_three_zones_evenly() {
+        for hints in [&["a", "b", "c"][..], &["a", "b", "b", "b", "c", "c"]] {
+            // Shards without a zone, or in one that is not counted, must not disturb the others.
+            for zones in [[Some("a"), Some("b")], [None, Some("c")]] {
+                let mut counts = vec![0_usize; hints.len()];
+                for zone in zones {
+                    // As for a GRPCRoute or a backend with TLS.
+                    let endpoints =
+                        in_two_of_three_zones(zone, hints).map(|endpoint, _| Arc::clone(endpoint));
+                    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+                    for random in (0..6000).map(|number: u64| hasher.hash_one(number)) {
+                        let taken = endpoints.choose(random, &[]).unwrap();
+                        counts[usize::from(taken.endpoint.port)] += 1;
+                    }
+                }
+                let even = 12_000 / hints.len();
+                let is_even = |count: &usize| count.abs_diff(even) < even / 15;
+                assert!(counts.iter().all(is_even), "{zones:?}: {counts:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_share_of_a_zone_that_fails_goes_to_the_own_zone_and_then_to_any() {
+        let endpoints = in_two_of_three_zones(Some("a"), &["a", "b", "c"]);
+        assert_eq!(chosen(&endpoints, &[]), [0, 2].into());
+        assert_eq!(chosen(&endpoints, &[2]), [0].into());
+        assert_eq!(chosen(&endpoints, &[0]), [1, 2].into());
+        assert_eq!(chosen(&endpoints, &[0, 2]), [1].into());
+        // A session stays on an endpoint that has no share.
+        let pinned = endpoints.choose_pinned(endpoints.find(1).unwrap().fingerprint);
+        assert_eq!(pinned.map(|taken| taken.endpoint.port), Some(1));
+        endpoints.find(2).unwrap().connect_failed(false);
+        assert_eq!(chosen(&endpoints, &[]), [0].into());
+        endpoints.find(0).unwrap().connect_failed(false);
+        assert_eq!(chosen(&endpoints, &[]), [1].into());
     }
 
     #[test]

@@ -57,7 +57,7 @@ impl Backends {
         let endpoint = plain.variant(id, protocol, tls.as_ref());
         Some(BackendHandle::new(
             &key,
-            Endpoints::new(&[fact], vec![endpoint], &Place::default()),
+            Endpoints::new(&[fact], vec![endpoint], &Place::default(), None),
         ))
     }
 }

@@ -216,11 +216,30 @@ impl Translation {
         backend: &ObjectKey,
         update: &mut Update,
     ) -> BTreeSet<GatewayKey> {
+        let gateways = update.gateways_to.entry(backend.clone());
+        gateways
+            .or_insert_with(|| self.gateways_to_ports(view, backend, |_| true))
+            .clone()
+    }
+
+    /// The Gateways that send anything to a backend. Cost: O(routes of its Service).
+    pub fn gateways_using(&self, view: &Index, backend: &BackendKey) -> BTreeSet<GatewayKey> {
+        self.gateways_to_ports(view, &backend.object(), |key| key == backend)
+    }
+
+    /// The calls of policies count for all ports.
+    fn gateways_to_ports(
+        &self,
+        view: &Index,
+        backend: &ObjectKey,
+        is_wanted: impl Fn(&BackendKey) -> bool,
+    ) -> BTreeSet<GatewayKey> {
         let name = ServiceKey::new(&backend.namespace, &backend.name);
         let is_target = |key: &BackendKey| {
             key.namespace == name.namespace
                 && key.name == name.name
                 && key.kind.kind().is(&backend.group, &backend.kind)
+                && is_wanted(key)
         };
         let routes = view
             .routes_of_service(&name)
@@ -233,11 +252,7 @@ impl Translation {
         });
         let all = routes.flat_map(|route| &route.gateways);
         let all = all.chain(self.policy_references.gateways_calling(backend));
-        update
-            .gateways_to
-            .entry(backend.clone())
-            .or_insert_with(|| all.cloned().chain(calling).collect())
-            .clone()
+        all.cloned().chain(calling).collect()
     }
 }
 

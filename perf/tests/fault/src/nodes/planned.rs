@@ -181,7 +181,8 @@ pub(crate) fn gateways_moved(installation: &Installation, after: Duration) -> an
     })
 }
 
-/// Each backend answers with the name of its node, and each node is a zone.
+/// Each backend answers with the name of its node, and each node is a zone. Only
+/// `PreferSameNode` leaves the backend on a node without a shard idle.
 pub(crate) fn zone_preferred(installation: &Installation, after: Duration) -> anyhow::Result<bool> {
     spread_pods(installation)?;
     let shards = serving_shards(installation)?;
@@ -205,7 +206,11 @@ pub(crate) fn zone_preferred(installation: &Installation, after: Duration) -> an
         })
     };
     under_traffic(installation, after, || {
-        for (distribution, expected) in [(json!("PreferClose"), &near), (Value::Null, &all)] {
+        for (distribution, expected) in [
+            (json!("PreferSameNode"), &near),
+            (json!("PreferSameZone"), &all),
+            (Value::Null, &all),
+        ] {
             let patch = json!({"spec": {"trafficDistribution": distribution}}).to_string();
             installation
                 .cluster
