@@ -34,7 +34,7 @@
     <table class="table" aria-label={title}>
       <thead>
         <tr>
-          <th>{t.shards.shard}</th>
+          <th class="shard">{t.shards.shard}</th>
           <th class="state">{t.list.state}</th>
           <th>CPU</th>
           <th>{t.shards.memory}</th>
@@ -95,11 +95,12 @@
 </Card>
 
 <style>
+  .shard,
   .state,
   .traffic {
     width: 15%;
   }
   .action {
-    width: 14%;
+    width: 12%;
   }
 </style>
