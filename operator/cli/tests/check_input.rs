@@ -177,7 +177,7 @@ fn a_backend_with_too_many_endpoints_is_a_warning() {
     let input = route("a", &format!("{{{BACKEND}}}")) + &String::from_iter((0..11).map(slice));
     assert_warnings(&[(
         input,
-        "get no requests, because the backend or its namespace has too many",
+        "get no requests, because the backend, its namespace or its tenant has too many",
     )]);
 }
 

@@ -52,7 +52,7 @@ pub struct Overview {
     pub routes: BTreeMap<RouteKind, usize>,
     /// Number of objects that validation rejected.
     pub rejected: usize,
-    /// Number of routes of namespaces that exceed their limit, which are not served.
+    /// Number of routes that a limit of size refuses.
     pub refused_routes: usize,
     /// Number of Gateways that wait for a move to other shards, and that are moving.
     pub moving: (usize, usize),
@@ -62,6 +62,8 @@ pub struct Overview {
     pub namespaces_at_endpoints_limit: Vec<String>,
     /// Number of namespaces with a policy that exceeds their limits.
     pub namespaces_at_policies_limit: usize,
+    /// Tenants that have reached a limit of size. Set on the leader.
+    pub size_warnings: Vec<operator_translate::SizeWarning>,
     /// Changes of objects that wait for the turn of their tenant.
     pub waiting_changes: usize,
     /// Statuses that wait to be rendered.
@@ -102,6 +104,7 @@ impl Overview {
 
     /// Forgets what only a leader knows.
     pub(crate) fn stop_leading(&mut self) {
+        self.size_warnings.clear();
         (self.pools, self.health, self.levels, self.faulty_plan) = Default::default();
         (self.stuck, self.lost_shards, self.external_auth) = Default::default();
         self.failing_writes.clear();

@@ -218,6 +218,7 @@ impl Pipeline {
                     self.release_ports().await;
                     self.check_versions();
                     self.check_delivery().await;
+                    self.admit_refused().await;
                 }
                 Some(report) = self.proposer.next_report() => {
                     if leads {

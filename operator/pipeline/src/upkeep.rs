@@ -91,6 +91,16 @@ impl Pipeline {
         }
     }
 
+    /// Serves the objects that a limit of size has refused, if their tenants have got room.
+    pub(crate) async fn admit_refused(&mut self) {
+        if self.planner.translation().may_admit_refused() && !self.proposer.needs_resync() {
+            let translated = self.planner.versions_mut().translate(Vec::new());
+            let change = self.planner.change(&self.state.snapshot_copy(), translated);
+            self.commit_change(change, Cause::internal("the room of a tenant changed"))
+                .await;
+        }
+    }
+
     /// Retries excluded ports, checks certificates for expiry, and updates counts.
     pub(crate) async fn tick(&mut self) {
         self.planner.measure_tables();
@@ -122,6 +132,8 @@ impl Pipeline {
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;
         self.evaluate_health().await;
+        let size_warnings = self.planner.translation().size_warnings();
+        self.metrics.overview.write().size_warnings = size_warnings;
         // Their counts change too often for a write after each change.
         let mut objects = self.status.changed_tenants(&self.planner);
         objects.extend(change.statuses);

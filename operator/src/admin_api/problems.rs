@@ -252,7 +252,7 @@ fn defects<'a>(
     })
 }
 
-/// The limits that namespaces have reached.
+/// The limits that namespaces and tenants have reached.
 fn limit_notes(overview: &Overview, scope: &Scope) -> impl Iterator<Item = String> {
     let limited = overview
         .namespaces_at_endpoints_limit
@@ -264,7 +264,12 @@ fn limit_notes(overview: &Overview, scope: &Scope) -> impl Iterator<Item = Strin
     let omitted = overview.omitted_specs;
     let specs = (omitted > 0 && *scope == Scope::All)
         .then(|| format!("the last valid versions of {omitted} objects are not stored, because those of their namespace exceed 16 MiB"));
-    endpoints.chain(specs)
+    let sizes = overview.size_warnings.iter().filter(|warning| {
+        let mut namespaces = warning.namespaces.iter();
+        namespaces.any(|namespace| scope.contains(namespace))
+    });
+    let sizes = sizes.map(|warning| format!("{}: {}", warning.tenant, warning.message));
+    endpoints.chain(sizes).chain(specs)
 }
 
 /// At most [`DEFECTS_MAX`] lines, round-robin by namespace, so that the mistakes of one tenant do not hide those of another.

@@ -241,6 +241,6 @@ pub(crate) fn translate(index: &Index) -> Translation {
 fn limited_backends(translation: &Translation, route: &RouteKey) -> Option<api::Problem> {
     let backend = translation.limited_backends(route).next()?;
     Some(api::Problem::invalid(format!(
-        "some endpoints of {backend} get no requests, because the backend or its namespace has too many; split it"
+        "some endpoints of {backend} get no requests, because the backend, its namespace or its tenant has too many; split it"
     )))
 }

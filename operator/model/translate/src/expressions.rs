@@ -27,6 +27,11 @@ pub(crate) fn counted_bytes(expressions: &CheckedExpressions) -> usize {
     expressions.values().map(|checked| checked.bytes).sum()
 }
 
+/// Returns the bytes that an expression counts, if it is one of these.
+pub(crate) fn known_bytes(expressions: &CheckedExpressions, text: &str) -> Option<usize> {
+    Some(expressions.get(text)?.bytes)
+}
+
 /// Checks the expressions of one route.
 ///
 /// Each different one is compiled once, and not again when the route is translated again: a route is also translated when an

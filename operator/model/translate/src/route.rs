@@ -13,7 +13,8 @@ use operator_index::{Index, Parent};
 use operator_objects::spec::{ParentRef, Rejected, Route};
 
 use self::conditions::{conditions, invalid};
-use self::fallback::{fall_back, is_permitted, loses_requests};
+pub(crate) use self::fallback::fall_back_for_size;
+use self::fallback::{fall_back, is_permitted, is_permitted_for_size, loses_requests};
 use self::hosts::{Hosts, add_hosts, attached_rules};
 use crate::Settings;
 use crate::attach::{attach, remove_foreign_hosts};
@@ -106,6 +107,18 @@ pub(crate) fn translate_route(context: RouteContext<'_>, key: &RouteKey) -> Opti
         Some(rejected) => Some(context.reject(output.unwrap_or_default(), key, rejected)),
         None => output,
     }
+}
+
+/// Translates the fallback of a route, if it may be served instead of a version that is too large.
+pub(crate) fn translate_earlier_version(
+    context: RouteContext<'_>,
+    key: &RouteKey,
+) -> Option<RouteOutput> {
+    let (newest, fallback) = (context.view.route(key)?, context.view.fallback(key)?);
+    is_permitted_for_size(context.view, &newest, fallback).then(|| RouteOutput {
+        falls_back: true,
+        ..context.translate(fallback)
+    })
 }
 
 /// The output for a route whose translation panicked: only a status.

@@ -25,7 +25,7 @@ use crate::filter::{FAILING_FILTER, filters, reject_cors};
 use crate::problem::Problem;
 use crate::session;
 
-pub(crate) use self::fail_closed::{failing, is_restricted};
+pub(crate) use self::fail_closed::{expressions, failing, is_restricted};
 pub(crate) use self::retry::reduced_attempts;
 
 /// The translated rules of a route.

@@ -19,6 +19,7 @@ mod read;
 mod request_policies;
 mod routes;
 mod shadowed;
+mod sizes;
 mod tenants;
 mod trust_bundles;
 mod xbackends;
@@ -44,6 +45,8 @@ use self::policy_budgets::PolicyBudgets;
 use self::policy_entries::{GatewayPolicies, PolicyReferences};
 pub use self::policy_targets::policies_of_gateway;
 use self::shadowed::PortRoutes;
+use self::sizes::Sizes;
+pub use self::sizes::{SizeWarning, TenantSizes};
 use crate::Settings;
 use crate::backend::CountedBackend;
 use crate::certificate::Certificates;
@@ -105,6 +108,7 @@ pub struct Translation {
     cache: Certificates,
     budgets: RouteBudgets,
     endpoint_budgets: EndpointBudgets,
+    sizes: Sizes,
     /// Objects with a certificate that has expired since the last update.
     expired: BTreeSet<Parent>,
     /// Routes whose room in a quota may have changed since the last update.
@@ -263,6 +267,7 @@ impl Translation {
 
     fn translate(&mut self, view: &Index, mut dirty: Dirty, omits_rules: bool) -> Changes {
         dirty.routes.append(&mut self.outdated_routes);
+        self.begin_sizes(view, &mut dirty);
         let parsed = self.resolve_request_policies(view, &mut dirty);
         self.mark_policy_targets(view, &mut dirty);
         self.mark_objects_of_tenants(view, &mut dirty);
@@ -326,12 +331,14 @@ impl Translation {
             self.trust_bundles.refresh(key);
         }
         self.committed_gateways = None;
+        let policy_data = self.finish_policy_data(view, &parsed);
+        self.finish_sizes(view, &policy_data, &update);
         Changes {
             gateways: gateway_changes(update.entries, update.removed),
             backends,
             certificates: self.finish_certificates(),
             trust_bundles: self.finish_trust_bundles(view),
-            policy_data: self.finish_policy_data(view, &parsed),
+            policy_data,
             reservations: std::mem::take(&mut self.unowned_names.reservations.changes),
             statuses: update.statuses,
             pools: update.pools,

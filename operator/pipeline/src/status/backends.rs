@@ -18,7 +18,7 @@ const NAMES_MAX: usize = 3;
 pub(super) fn limited(planner: &Planner, route: &RouteKey) -> Option<String> {
     let names = names(planner.translation().limited_backends(route))?;
     Some(format!(
-        "some endpoints get no requests, because the backend or its namespace has too many: {names}"
+        "some endpoints get no requests, because the backend, its namespace or its tenant has too many: {names}"
     ))
 }
 

@@ -35,6 +35,7 @@ mod pools;
 mod port_release;
 mod reconcile;
 mod shard_zones;
+mod sizes;
 mod tenancy;
 mod tenant_facts;
 mod tenant_status;

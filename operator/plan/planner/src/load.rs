@@ -25,6 +25,7 @@ const WAKE_SECS_MAX: u32 = 60;
 impl Planner {
     /// Takes the reports of one second. Call [`Planner::plan_pool`] next. Cost: O(tenants + size of the reports).
     pub fn observe(&mut self, now: Duration, reports: &ShardReports) {
+        self.read_memory(reports);
         let hosts = self.gateway_tenants_of_guests(reports);
         for (number, pool) in &mut self.pools.open {
             let is_moving = self.moves.is_moving_in(*number, &self.allocator);

@@ -567,6 +567,9 @@ impl Planner {
         self.restore_pools(committed);
         self.restore_tenancy(committed);
         self.versions.restore(committed);
+        if !self.adopted.is_empty() {
+            self.versions.admit_all_sizes();
+        }
         self.gc = FactGc::default();
         self.shard_zones = ShardZones::default();
         self.port_releases.clear();
@@ -576,6 +579,7 @@ impl Planner {
     /// Discards state that only a leader needs.
     pub fn stop_leading(&mut self) {
         self.versions.stop_leading();
+        self.tenancy.reported_memory.clear();
         self.tenancy.recent_requests = operator_slo::RecentRequests::default();
         self.tenancy.recent_responses = operator_slo::RecentResponses::default();
         self.moves.clear();

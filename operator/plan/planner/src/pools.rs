@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::{GatewayKey, Kind, Name, ObjectKey, PoolKey, PoolName, PoolNumber, ShardId, TenantId};
+use api::{GatewayKey, Kind, Name, ObjectKey, PoolKey, PoolName, PoolNumber, ShardId};
 use api_pool::rollback::RolloutMode;
 use api_pool::{DEFAULT_POOL, PoolSize, ShardPoolSpec, Sizing};
 use api_snapshot::tenancy::{AdditionalPool, PoolFact};
@@ -16,9 +16,6 @@ use operator_versions::committed_fact;
 
 use crate::plan::Plan;
 use crate::planner::Planner;
-
-/// Memory that a shard needs for each byte of [`route_bytes`](operator_translate::Translation::route_bytes).
-const TABLE_BYTES_PER_ROUTE_BYTE: u64 = 2;
 
 /// What the planner knows about one pool.
 #[derive(Debug, Default)]
@@ -157,18 +154,6 @@ impl Planner {
                     && !self.pools.numbers.contains_key(pool.meta.name.as_str())
             });
         candidates.min_by_key(|pool| (pool.meta.name != DEFAULT_POOL, pool.meta.created_at))
-    }
-
-    /// Gives placement the size of each tenant's tables. Cost: O(namespaces + tenants).
-    pub fn measure_tables(&mut self) {
-        let mut sizes: BTreeMap<TenantId, u64> = BTreeMap::new();
-        for (namespace, bytes) in self.translation().route_bytes() {
-            *sizes.entry(self.index().tenant_of(namespace)).or_default() +=
-                TABLE_BYTES_PER_ROUTE_BYTE * bytes as u64;
-        }
-        for pool in self.allocator.pools_mut() {
-            pool.set_table_bytes(|tenant| sizes.get(tenant).copied().unwrap_or(0));
-        }
     }
 
     /// Plans the numbers of the pools that have pods, but no fact, because the operator has lost its

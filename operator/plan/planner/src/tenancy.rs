@@ -15,6 +15,8 @@ pub(crate) type Demands = BTreeMap<api::ShardId, u32>;
 pub(crate) struct Tenancy {
     /// Tenants whose facts still list the shards of a pool that is gone.
     pub(crate) left_closed_pools: std::collections::BTreeSet<TenantId>,
+    /// The memory that the shards of each pool have last reported; `None` without a limit.
+    pub(crate) reported_memory: BTreeMap<api::PoolName, Option<u64>>,
     pub(crate) sleepers: Sleepers,
     pub(crate) ledger: Ledger,
     pub(crate) usage: operator_slo::usage::UsageLedger,

@@ -161,7 +161,7 @@ impl Planner {
                 types::WITHIN_QUOTA,
                 Reason::WithinQuota,
                 "no object is refused",
-                self.exceeds_quota(&id),
+                self.exceeds_quota(&id).or_else(|| self.exceeds_size(&id)),
             ),
             condition(
                 types::WITHIN_BUDGET,
@@ -323,6 +323,11 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
             full.join(", ")
         );
         (!full.is_empty()).then_some((Reason::QuotaExceeded, message))
+    }
+
+    fn exceeds_size(&self, tenant: &TenantId) -> Option<Failure> {
+        let message = self.translation().size_warning(tenant)?;
+        Some((Reason::LimitExceeded, message))
     }
 
     fn exceeds_budget(&self, tenant: &TenantId) -> Option<Failure> {

@@ -28,6 +28,7 @@ mod ingresses;
 mod policies;
 mod pools;
 mod shard_zones;
+mod sizes;
 mod specs;
 mod telemetry;
 mod tenants;

@@ -31,6 +31,7 @@ impl Versions {
         }
         let translation = &mut self.translation;
         translation.restore_quotas(&self.index, taken.objects, taken.hosts);
+        translation.restore_sizes(&self.index, committed);
         translation.restore_served(taken.served);
         translation.restore_hostnames(taken.hostnames);
         translation.restore_name_holders(taken.holders);

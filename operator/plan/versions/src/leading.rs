@@ -139,6 +139,7 @@ impl Versions {
         self.forget_holds();
         self.last_good = LastGood::default();
         self.kept_hostnames = KeptHostnames::default();
+        self.translation.forget_reported_memory(&self.index);
         self.translation.keep_backends(&self.index, BTreeMap::new());
     }
 }

@@ -84,6 +84,11 @@ impl Drafts {
         let mut neighbourhood = Neighbourhood::empty(versions);
         (neighbourhood.new_secrets, neighbourhood.has_endpoints) = (secrets.to_vec(), true);
         neighbourhood.gather(versions, &[&others], others.keys().cloned().collect());
+        let namespaces = others.keys().map(|key| &key.namespace);
+        let tenants: BTreeSet<TenantId> = namespaces
+            .map(|namespace| versions.index().tenant_of(namespace))
+            .collect();
+        neighbourhood.surroundings.sizes = versions.translation().sizes_of(tenants);
         // Their statuses and Gateways are needed too, but not their dependents.
         neighbourhood.objects_max += unchanged.len();
         neighbourhood.copy(
@@ -149,6 +154,7 @@ impl Neighbourhood {
                 auth_headers: index.external_auth_headers(),
                 reservations: versions.translation().reservations().clone(),
                 served: BTreeMap::new(),
+                sizes: Default::default(),
                 reads_by_name: index.reads_by_name(),
                 host_rights: index.host_rights().cloned(),
             },
@@ -168,11 +174,10 @@ impl Neighbourhood {
 
     /// The translation of the copies, as the operator serves them.
     pub fn translate(&self) -> Scratch {
-        self.translate_with(
-            &Replacements::new(),
-            self.surroundings.settings.clone(),
-            true,
-        )
+        let settings = self.surroundings.settings.clone();
+        let mut scratch = self.translate_with(&Replacements::new(), settings, true);
+        scratch.translation.inherit_sizes(&self.surroundings.sizes);
+        scratch
     }
 
     /// The translation of the copies and of those replacements that it [contains](Neighbourhood::contains).

@@ -1,8 +1,8 @@
 //! The state of the crate, and the way from events to a translation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api::{ObjectKey, RouteKey, Timestamp};
+use api::{ObjectKey, PoolName, RouteKey, Timestamp};
 use api_pool::rollback::RolloutMode;
 use api_snapshot::{Level, RoutingSnapshot};
 use operator_index::{Dirty, Index};
@@ -78,6 +78,16 @@ impl Versions {
     /// Sets the rollout of the tenants that do not choose one.
     pub fn set_rollout(&mut self, mode: RolloutMode) {
         self.rollout = mode;
+    }
+
+    /// See [`Translation::set_reported_memory`].
+    pub fn set_reported_memory(&mut self, reported: BTreeMap<PoolName, Option<u64>>) {
+        self.translation.set_reported_memory(&self.index, reported);
+    }
+
+    /// See [`Translation::admit_all_sizes`].
+    pub fn admit_all_sizes(&mut self) {
+        self.translation.admit_all_sizes();
     }
 
     /// Also serves Ingresses. Call it before the first object.

@@ -12,7 +12,9 @@ use operator_index::Index;
 use operator_objects::spec::{HttpFilter, Route, RouteRules};
 
 use super::{Invalid, RouteOutput};
-use crate::status::{Condition, ParentStatus, is_true};
+use crate::problem::Problem;
+use crate::rule::is_restricted;
+use crate::status::{Condition, ParentStatus, is_true, newest_generation};
 
 /// Whether the fallback may be served instead of a version that is invalid in whole or in part.
 ///
@@ -22,14 +24,42 @@ use crate::status::{Condition, ParentStatus, is_true};
 ///
 /// Source: gateway-api v1 `HTTPExternalAuthFilter`, `HTTPRouteFilter.type`.
 pub(super) fn is_permitted(view: &Index, newest: &Route, fallback: &Route) -> bool {
+    newest.parent_refs == fallback.parent_refs
+        && newest.hostnames == fallback.hostnames
+        && lifts_no_restriction(view, newest, fallback)
+}
+
+/// As [`is_permitted`], for a version that is too large. It can have further Gateways and hostnames.
+pub(super) fn is_permitted_for_size(view: &Index, newest: &Route, fallback: &Route) -> bool {
+    let keeps_parent = |parent| newest.parent_refs.contains(parent);
+    let keeps_hostname = |hostname| newest.hostnames.contains(hostname);
+    // Without hostnames, a route has all.
+    let keeps_hostnames = newest.hostnames.is_empty()
+        || !fallback.hostnames.is_empty() && fallback.hostnames.iter().all(keeps_hostname);
+    // A policy must also close the requests that only the newest version selects.
+    let mut positions = 0..rule_count(newest);
+    fallback.parent_refs.iter().all(keeps_parent)
+        && keeps_hostnames
+        && lifts_no_restriction(view, newest, fallback)
+        && !positions.any(|position| is_restricted(view, newest, position))
+}
+
+/// Returns the number of rules that can have restrictions.
+fn rule_count(route: &Route) -> u16 {
+    match &route.rules {
+        RouteRules::Http(rules) => rules.len() as u16,
+        RouteRules::Grpc(rules) => rules.len() as u16,
+        RouteRules::Tls(_) | RouteRules::Tcp(_) | RouteRules::Udp(_) => 0,
+    }
+}
+
+fn lifts_no_restriction(view: &Index, newest: &Route, fallback: &Route) -> bool {
     let has_same_policies = |kind| {
         let [new, old] = [newest, fallback]
             .map(|route| view.policies_selecting(kind, &route.key().object(), &route.meta.labels));
         new == old
     };
     newest.meta.uid == fallback.meta.uid
-        && newest.parent_refs == fallback.parent_refs
-        && newest.hostnames == fallback.hostnames
         && !newest.filters().any(HttpFilter::can_refuse)
         && Kind::REQUEST_POLICIES.into_iter().all(has_same_policies)
 }
@@ -113,6 +143,36 @@ pub(super) fn fall_back(
     });
     output.has_unknown_expressions |= newest.has_unknown_expressions;
     output
+}
+
+/// Replaces a version that is `refused` for its size by the fallback. The parents that serve the
+/// fallback stay accepted, for the reason at [`conditions`].
+pub(crate) fn fall_back_for_size(
+    problem: &Problem,
+    refused: RouteOutput,
+    mut fallback: RouteOutput,
+) -> RouteOutput {
+    let earlier = std::mem::replace(&mut fallback.status, refused.status).parents;
+    for mut served in earlier.into_iter().filter(|parent| parent.served) {
+        let mut parents = fallback.status.parents.iter_mut();
+        let Some(parent) = parents.find(|parent| parent.parent_ref == served.parent_ref) else {
+            continue;
+        };
+        let conditions = &mut served.conditions;
+        conditions.retain(|condition| condition.type_ != types::PARTIALLY_INVALID);
+        conditions.push(Condition::yes(
+            types::PARTIALLY_INVALID,
+            problem.reason,
+            format!("Fall Back to the last version that fits: {problem}"),
+            newest_generation(&parent.conditions),
+        ));
+        *parent = served;
+    }
+    // The next translation needs the compiled expressions of both versions.
+    if let Some(newest) = refused.expressions {
+        fallback.expressions.get_or_insert_default().extend(*newest);
+    }
+    fallback
 }
 
 /// `newest` and `fallback` are the conditions that the two versions would have for a parent. `Accepted` has the generation of the version

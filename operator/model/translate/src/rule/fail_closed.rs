@@ -164,7 +164,7 @@ pub(crate) fn failing(rule: &RuleSpec) -> RuleSpec {
 }
 
 /// The regular expressions with which a rule selects requests.
-fn expressions(rule: &RuleSpec) -> impl Iterator<Item = &str> {
+pub(crate) fn expressions(rule: &RuleSpec) -> impl Iterator<Item = &str> {
     let paths = rule.matches.iter().filter_map(|one| match &one.path {
         PathMatch::Regex(text) => Some(text),
         _ => None,

@@ -1,4 +1,5 @@
-//! Limits the size of a namespace's routes, so that one tenant cannot fill the memory of the shards.
+//! Limits the size of a namespace's routes, whatever memory the shards have. `sizes` has the
+//! limit of a tenant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,14 +55,17 @@ impl RouteBudgets {
 }
 
 impl Translation {
-    /// Returns the size of the routes of each namespace that has some, bytes.
-    pub fn route_bytes(&self) -> impl Iterator<Item = (&str, usize)> {
-        let sizes = self.budgets.bytes.iter();
-        sizes.map(|(namespace, bytes)| {
-            (
-                namespace.as_str(),
-                self.settings.namespace_bytes_max.min(*bytes),
-            )
+    /// Returns the translated routes of a namespace.
+    pub(super) fn routes_in<'a>(
+        &'a self,
+        namespace: &'a str,
+    ) -> impl Iterator<Item = (&'a RouteKey, &'a TranslatedRoute)> {
+        let kinds = Kind::ALL.iter().filter_map(|kind| kind.route());
+        kinds.flat_map(move |kind| {
+            let later = self.routes.range(RouteKey::new(kind, namespace, "")..);
+            later
+                .take_while(move |(key, _)| key.kind == kind && key.namespace == namespace)
+                .map(|(key, route)| (key, &**route))
         })
     }
 
@@ -108,12 +112,9 @@ impl Translation {
         namespace: &str,
         update: &mut Update,
     ) -> BTreeSet<RouteKey> {
-        let mut routes: Vec<(bool, Timestamp, RouteKey)> = Vec::new();
-        for kind in Kind::ALL.iter().filter_map(|kind| kind.route()) {
-            let of_kind = self.routes.range(RouteKey::new(kind, namespace, "")..);
-            let of_namespace =
-                of_kind.take_while(|(key, _)| key.kind == kind && key.namespace == namespace);
-            routes.extend(of_namespace.map(|(key, _)| {
+        let mut routes: Vec<(bool, Timestamp, RouteKey)> = self
+            .routes_in(namespace)
+            .map(|(key, _)| {
                 let route = view.route(key);
                 let restricts = route
                     .as_ref()
@@ -124,8 +125,8 @@ impl Translation {
                         .is_some();
                 let created_at = route.map(|route| route.meta.created_at);
                 (!restricts, created_at.unwrap_or_default(), key.clone())
-            }));
-        }
+            })
+            .collect();
         routes.sort_unstable();
         let bytes_max = self.settings.namespace_bytes_max;
         let mut bytes = 0;
@@ -152,21 +153,29 @@ impl Translation {
 /// Estimated bytes for finding these rules in a shard, which stores each match under each host, and for their compiled rewrites.
 pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
     const ENTRY_BYTES: usize = 160;
+    let rules = rules.iter().map(|(_, rule)| rule);
+    rules.clone().map(index_entries).sum::<usize>() * ENTRY_BYTES + compiled_bytes(rules)
+}
+
+/// Returns the number of entries in the index of a shard: one for each match under each host.
+pub(super) fn index_entries(rule: &GatewayEntry) -> usize {
+    let attachments = rule.attachments().iter();
+    let hosts = attachments.map(|attachment| attachment.hosts.len());
+    let matches = match rule {
+        GatewayEntry::Rule(rule) => rule.matches.len(),
+        _ => 1,
+    };
+    matches * hosts.sum::<usize>()
+}
+
+/// Returns the estimated bytes for the compiled rewrites and actions of these rules.
+pub(super) fn compiled_bytes<'r>(rules: impl Iterator<Item = &'r GatewayEntry> + Clone) -> usize {
     const ACTION_BYTES: usize = 512;
-    let entries = rules.iter().map(|(_, rule)| {
-        let attachments = rule.attachments().iter();
-        let hosts = attachments.map(|attachment| attachment.hosts.len());
-        let matches = match rule {
-            GatewayEntry::Rule(rule) => rule.matches.len(),
-            _ => 1,
-        };
-        matches * hosts.sum::<usize>()
-    });
     let is_rewrite = |filter: &Filter| matches!(filter, Filter::PathRewrite { .. });
-    let rewrites = rules.iter().filter(
-        |(_, rule)| matches!(rule, GatewayEntry::Rule(rule) if rule.filters.iter().any(is_rewrite)),
+    let rewrites = rules.clone().filter(
+        |rule| matches!(rule, GatewayEntry::Rule(rule) if rule.filters.iter().any(is_rewrite)),
     );
-    let filters = rules.iter().flat_map(|(_, rule)| match rule {
+    let filters = rules.flat_map(|rule| match rule {
         GatewayEntry::Rule(rule) => &rule.filters[..],
         _ => &[],
     });
@@ -175,9 +184,7 @@ pub(super) fn index_bytes(rules: &[(u16, GatewayEntry)]) -> usize {
         _ => &[],
     });
     let with_groups = BTreeSet::from_iter(actions.clone().flat_map(Action::patterns_with_groups));
-    entries.sum::<usize>() * ENTRY_BYTES
-        + actions.count() * ACTION_BYTES
-        + (rewrites.count() + with_groups.len()) * Groups::BYTES_MAX
+    actions.count() * ACTION_BYTES + (rewrites.count() + with_groups.len()) * Groups::BYTES_MAX
 }
 
 pub(super) fn too_large(namespace: &str, bytes_max: usize) -> Problem {

@@ -109,12 +109,14 @@ impl Translation {
         update: &mut Update,
     ) -> BTreeMap<BackendKey, Option<Backend>> {
         self.update_endpoint_budgets(view);
+        self.fit_backends(view);
         let pending = self.backends.pending();
         let before: Vec<_> = pending
             .map(|key| (key.clone(), self.reported_state(key)))
             .collect();
         let compute = |key: &BackendKey| {
-            let max = self.endpoint_budgets.backend_max(&key.namespace);
+            let of_namespace = self.endpoint_budgets.backend_max(&key.namespace);
+            let max = self.sizes.endpoints_with_room(key).unwrap_or(of_namespace);
             // A Service has no status. After a panic its routes are still served, but without endpoints.
             let translated = guarded(|| backend(view, &self.settings, key, max));
             CountedBackend {
@@ -170,6 +172,23 @@ impl Translation {
                 let last = BackendKey::new(&format!("{namespace}\0"), "", 0);
                 self.backends.refresh_range(first..=last);
             }
+        }
+    }
+
+    /// Gives the pending backends room in their tenants, the smallest first, because those without
+    /// references free some.
+    fn fit_backends(&mut self, view: &Index) {
+        let pending = self.backends.pending().map(|key| {
+            let endpoints = if self.backends.is_referenced(key) {
+                count_endpoints(view, key)
+            } else {
+                0
+            };
+            let max = self.endpoint_budgets.backend_max(&key.namespace);
+            (endpoints.min(max), key.clone())
+        });
+        for (endpoints, key) in pending.collect::<BTreeSet<_>>() {
+            self.fit_backend(view, &key, endpoints);
         }
     }
 

@@ -1,4 +1,5 @@
-//! Limits the SecurityPolicies and TrafficPolicies of a namespace, so that one tenant cannot fill the memory of the operator or of the shards.
+//! Limits the SecurityPolicies and TrafficPolicies of a namespace, so that it cannot fill the
+//! memory of the operator. `sizes` has the limit of a tenant.
 //!
 //! SecurityPolicies get the room first, because the targets of a refused one are closed. Then only the age decides, so each leader refuses the
 //! same policies.
@@ -137,8 +138,15 @@ impl PolicyBudgets {
         matches!(self.limit(policy), None | Some(Limit::Bytes))
     }
 
-    pub(super) fn namespaces_at_limit(&self) -> usize {
-        self.refused.len()
+    /// Whether a policy counts, and is within the limits of its namespace.
+    pub(super) fn admits(&self, policy: &ObjectKey) -> bool {
+        let namespace = self.namespaces.get(policy.namespace.as_str());
+        namespace.is_some_and(|namespace| namespace.costs.contains_key(policy))
+            && self.limit(policy).is_none()
+    }
+
+    pub(super) fn namespaces_at_limit(&self) -> impl Iterator<Item = &str> {
+        self.refused.keys().map(String::as_str)
     }
 
     fn limit(&self, policy: &ObjectKey) -> Option<Limit> {

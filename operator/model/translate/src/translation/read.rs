@@ -111,9 +111,9 @@ impl Translation {
         Some(&gateway.sets.outputs.get(key)?.status)
     }
 
-    /// Number of routes that are refused because their namespace exceeds its limit.
+    /// Number of routes that are refused because their namespace or their tenant exceeds its limit.
     pub fn refused_routes(&self) -> usize {
-        self.budgets.refused()
+        self.budgets.refused() + self.routes_without_room()
     }
 
     /// Status of a route. It contains no parents if no parentRef refers to a Gateway of this controller.
@@ -330,7 +330,9 @@ impl Translation {
 
     /// Number of namespaces with a SecurityPolicy or a TrafficPolicy that exceeds their limits.
     pub fn namespaces_at_policies_limit(&self) -> usize {
-        self.policy_budgets.namespaces_at_limit()
+        let namespaces = self.policy_budgets.namespaces_at_limit();
+        let namespaces = namespaces.chain(self.namespaces_of_policies_without_room());
+        namespaces.collect::<BTreeSet<_>>().len()
     }
 
     /// Namespaces whose backends have more endpoints than [`Settings::namespace_endpoints_max`](crate::Settings).

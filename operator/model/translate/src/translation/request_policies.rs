@@ -94,17 +94,18 @@ impl Translation {
             }
             self.resolved_policies.insert(key.clone(), new);
         }
-        for key in self
+        let mut changed = self
             .policy_budgets
-            .enforce(self.settings.namespace_bytes_max)
-        {
+            .enforce(self.settings.namespace_bytes_max);
+        dirty.policies.extend(changed.iter().cloned());
+        changed.extend(self.fit_policies(view, dirty));
+        for key in changed {
             self.named_objects_changed = true;
             dirty.policy_targets.extend(
                 view.extension(&key)
                     .into_iter()
                     .flat_map(|policy| view.targets_of(policy)),
             );
-            dirty.policies.insert(key);
         }
         parsed
     }
@@ -277,6 +278,7 @@ impl Translation {
                 resolved.refused.clone().or_else(|| {
                     self.policy_budgets
                         .problem(key, self.settings.namespace_bytes_max)
+                        .or_else(|| self.policy_without_room(key))
                 })
             };
             requests.push(TargetContent {

@@ -1,7 +1,5 @@
 //! Updates one route: its rules in the Gateways that serve it, its backends, and the number of routes of each listener.
 
-use std::collections::BTreeMap;
-
 use api::{GatewayKey, ListenerKey, ListenerOwner, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::Index;
@@ -10,15 +8,29 @@ use super::budgets::{index_bytes, refuse, too_large};
 use super::degraded::rule_without_backend;
 use super::encoded::EncodedRules;
 use super::policy_entries::Scope;
+use super::sizes::Version;
 use super::{TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
 use crate::policy_attachment::affected;
 use crate::quarantine::guarded;
-use crate::route::{RouteContext, RouteOutput, quarantined, translate_route};
+use crate::route::{
+    RouteContext, RouteOutput, quarantined, translate_earlier_version, translate_route,
+};
 use crate::status::{gateway_object, listener_set_object, newest_generation};
 
-fn falls_back(output: &Option<RouteOutput>) -> bool {
-    output.as_ref().is_some_and(|output| output.falls_back)
+/// Returns the bytes with which a route counts for the limit of its namespace.
+fn namespace_bytes(view: &Index, key: &RouteKey, version: &Version) -> usize {
+    let output = &version.output;
+    let policies = version.policies.iter();
+    let policies: usize = policies.map(|(_, policy)| policy.content.bytes).sum();
+    let gateways = version.encoded.iter().map(|(gateway, encoded)| {
+        encoded.budget_bytes() + index_bytes(&output.rules[gateway]) + policies
+    });
+    // Gateways share them. They also count without rules, because compiling them needs time.
+    let expressions = output.expressions.as_deref().map_or(0, counted_bytes);
+    // The next leader needs it, so it is a part of the committed state.
+    let fallback = view.fallback(key).filter(|_| output.falls_back);
+    gateways.sum::<usize>() + expressions + fallback.map_or(0, |route| route.encode().len())
 }
 
 impl Translation {
@@ -47,35 +59,23 @@ impl Translation {
         if output.as_ref().is_some_and(|of| of.has_unknown_expressions) {
             self.budgets.refuse(key);
         }
-        let policies = self.route_policies(view, key, falls_back(&output), update);
-        let rules = output.iter().flat_map(|output| &output.rules);
-        let mut encoded = BTreeMap::new();
-        let mut bytes = 0;
-        for (gateway, rules) in rules.filter(|(_, rules)| !rules.is_empty()) {
-            let of_gateway = EncodedRules::new(rules);
-            bytes += of_gateway.budget_bytes() + index_bytes(rules);
-            bytes += policies
-                .iter()
-                .map(|(_, policy)| policy.content.bytes)
-                .sum::<usize>();
-            encoded.insert(gateway.clone(), of_gateway);
-        }
-        // Gateways share them. They also count without rules, because compiling them needs time.
-        let expressions = output.iter().filter_map(|of| of.expressions.as_deref());
-        bytes += expressions.map(counted_bytes).sum::<usize>();
-        // The next leader needs it, so it is a part of the committed state.
-        if let Some(fallback) = view.fallback(key).filter(|_| falls_back(&output)) {
-            bytes += fallback.encode().len();
-        }
+        let exists = output.is_some();
+        let mut version = self.version(view, key, output.unwrap_or_default(), update);
+        let bytes = namespace_bytes(view, key, &version);
         if self.budgets.is_refused(key) {
-            let bytes_max = self.settings.namespace_bytes_max;
-            output = output.map(|output| refuse(output, &too_large(&key.namespace, bytes_max)));
+            let problem = too_large(&key.namespace, self.settings.namespace_bytes_max);
+            version = Version {
+                output: refuse(version.output, &problem),
+                ..Version::default()
+            };
         }
+        let Version {
+            mut output,
+            mut encoded,
+            policies,
+        } = self.fit_route(view, key, version, update);
         if !self.resolved_policies.is_empty() {
-            for parent in output
-                .iter_mut()
-                .flat_map(|output| &mut output.status.parents)
-            {
+            for parent in &mut output.status.parents {
                 let generation = newest_generation(&parent.conditions);
                 parent
                     .conditions
@@ -83,7 +83,7 @@ impl Translation {
             }
         }
         let old = self.routes.remove(key);
-        let status = output.as_ref().map(|output| &output.status);
+        let status = exists.then_some(&output.status);
         if old.as_ref().map(|old| &old.status) != status {
             update.statuses.insert(key.object());
         }
@@ -92,8 +92,7 @@ impl Translation {
         } else {
             self.routes_without_parent.remove(key);
         }
-        let exists = output.is_some();
-        let (old, output) = (old.unwrap_or_default(), output.unwrap_or_default());
+        let old = old.unwrap_or_default();
 
         self.budgets.resize(&key.namespace, old.bytes, bytes);
         self.backends
@@ -155,13 +154,23 @@ impl Translation {
         }
     }
 
-    fn translate_route(
+    /// Translates the version of a route that can be served while the newest one is too large.
+    pub(super) fn translate_earlier_version(
         &self,
         view: &Index,
         key: &RouteKey,
-        only_known_expressions: bool,
     ) -> Option<RouteOutput> {
-        let context = RouteContext {
+        let context = self.route_context(view, key, false);
+        guarded(|| translate_earlier_version(context, key)).ok()?
+    }
+
+    fn route_context<'a>(
+        &'a self,
+        view: &'a Index,
+        key: &RouteKey,
+        only_known_expressions: bool,
+    ) -> RouteContext<'a> {
+        RouteContext {
             view,
             parents: &self.gateways,
             settings: &self.settings,
@@ -171,7 +180,16 @@ impl Translation {
                 .and_then(|of| of.expressions.as_deref()),
             only_known_expressions,
             inherits_restrictions: self.with_dropped_rules.get(key) == Some(&true),
-        };
+        }
+    }
+
+    fn translate_route(
+        &self,
+        view: &Index,
+        key: &RouteKey,
+        only_known_expressions: bool,
+    ) -> Option<RouteOutput> {
+        let context = self.route_context(view, key, only_known_expressions);
         let translated = guarded(|| {
             self.maybe_panic(&key.object());
             translate_route(context, key)

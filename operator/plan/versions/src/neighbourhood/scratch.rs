@@ -8,7 +8,7 @@ use operator_effects::State;
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
 use operator_objects::spec::Event;
-use operator_translate::{Changes, ServedAs, Settings, Translation};
+use operator_translate::{Changes, ServedAs, Settings, TenantSizes, Translation};
 
 /// The objects of a [`Neighbourhood`](super::Neighbourhood), with their converted Ingresses and their translation.
 #[derive(Debug)]
@@ -31,6 +31,7 @@ pub(super) struct Surroundings {
     pub(super) reservations: operator_translate::ReservedNames,
     /// How the copied Gateways are served. They stay if their class is refused.
     pub(super) served: BTreeMap<GatewayKey, ServedAs>,
+    pub(super) sizes: TenantSizes,
     pub(super) reads_by_name: bool,
     pub(super) host_rights: Option<operator_index::HostRights>,
 }
@@ -45,6 +46,8 @@ impl Scratch {
         }
         let mut translation = Translation::with(settings);
         translation.inherit_reservations(surroundings.reservations.clone());
+        // The copies are served whatever their size is.
+        translation.inherit_sizes(&TenantSizes::default());
         Self {
             index,
             ingresses: surroundings.ingresses.without_ingresses(),

@@ -361,6 +361,20 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                  configuration, and this route is one of the youngest.")
                 .fix("Delete routes, simplify regular expressions, or ask an administrator to \
                       raise `--namespace-max-mib`."),
+            no(types::ACCEPTED, "route, SecurityPolicy, TrafficPolicy",
+                "The object is new or has grown, and its tenant has reached the limit for its size \
+                 in a shard. Requests that the object restricts get status 500.")
+                .fix("Delete or simplify routes and policies, or ask an administrator for shards \
+                      with more memory."),
+            yes(types::PARTIALLY_INVALID, "route",
+                "The tenant has no room for the larger version, so the one before it is served.")
+                .fix("Undo the edit, delete other routes, or ask an administrator for shards with \
+                      more memory."),
+            no(types::WITHIN_QUOTA, "Tenant",
+                "Its routes, policies or endpoints exceed the limit for their size in a shard, or \
+                 some wait for room. Served objects stay.")
+                .fix("Delete or simplify objects, or raise `spec.resources.limits.memory` of the \
+                      ShardPool."),
             no(types::ACCEPTED, "ClientPolicy, SecurityPolicy, TrafficPolicy",
                 "The target or the namespace has too many older policies of this kind, or they \
                  are too large. The target of such a SecurityPolicy refuses requests.")
