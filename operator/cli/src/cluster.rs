@@ -16,7 +16,7 @@ use crate::objects::{list, text};
 use tokio::sync::OnceCell;
 
 pub(crate) use self::lists::{Change, Listing, Lists, Position, Unreadable};
-pub(crate) use self::pods::{OPERATOR_PODS, Pods, SHARD_PODS};
+pub(crate) use self::pods::{MAIN_POOL_LABEL, OPERATOR_PODS, POOL_LABEL, Pods, SHARD_PODS};
 
 /// Time to connect to the API server.
 const TIMEOUT: Duration = Duration::from_secs(10);

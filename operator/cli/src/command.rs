@@ -94,7 +94,7 @@ pub(crate) enum Command {
     },
     /// Validate all manifests, apply them, and wait until they are served
     Apply(apply::Apply),
-    /// Show the shards of the pool (the data plane), or the Gateways that one of them serves
+    /// Show the shards of all pools (the data plane), or the Gateways that one of them serves
     Shards {
         /// Ask this shard itself: 2, shard-2, or the name of its pod
         #[arg(value_parser = moves::shard_number)]
@@ -126,8 +126,11 @@ pub(crate) enum Command {
         #[command(flatten)]
         yes: Yes,
     },
-    /// Distribute the tenants evenly over the shards, by their load
+    /// Distribute the tenants evenly over the shards of each pool, by their load
     Rebalance {
+        /// Only this ShardPool [default: all]
+        #[arg(long, value_name = "NAME")]
+        pool: Option<String>,
         /// Only show the moves
         #[arg(long)]
         dry_run: bool,

@@ -11,6 +11,7 @@ mod facts;
 mod installation;
 mod load_balancer;
 mod platform;
+mod pools;
 mod rights;
 mod target_ports;
 #[cfg(test)]

@@ -74,7 +74,7 @@ impl Logs {
     async fn of_pods(&self, pods: &Pods) -> anyhow::Result<()> {
         let names = match self.program {
             Some(Program::Operator) => pods.replicas.clone(),
-            Some(Program::Shard(shard)) => vec![pods.of_shard(shard)?],
+            Some(Program::Shard(shard)) => vec![pods.of_shard(shard).await?],
             None => [pods.replicas.clone(), pods.running_shards().await?].concat(),
         };
         let copies = names.iter().map(async |name| {

@@ -230,7 +230,9 @@ async fn change(
         Command::Drain { shard, timeout, .. } => {
             moves::drain(client, consent, shard, timeout).await?
         }
-        Command::Rebalance { dry_run, .. } => moves::rebalance(client, consent, dry_run).await?,
+        Command::Rebalance { pool, dry_run, .. } => {
+            moves::rebalance(client, consent, pool.as_deref(), dry_run).await?
+        }
         Command::Restore { file, .. } => Box::pin(backup::restore(client, consent, &file)).await?,
         Command::Recover {
             dry_run, timeout, ..

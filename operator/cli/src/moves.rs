@@ -1,11 +1,12 @@
-//! `drain` and `rebalance`. Both change the ShardPool, so RBAC and the audit log apply, and a new leader continues the moves.
+//! `drain` and `rebalance`. Both change a ShardPool, so RBAC and the audit log apply, and a new leader continues the moves.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use api_admin::installation::Move;
+use api::{PoolNumber, ShardId};
+use api_admin::installation::{Move, Placement, PoolPlacement};
 use serde_json::{Value, json};
 
 use crate::client::Client;
@@ -13,7 +14,7 @@ use crate::cluster::Pods;
 use crate::consent::{Consent, Reach};
 use crate::objects::list;
 use crate::placement;
-use crate::table::render;
+use crate::table::{or_none, render};
 
 const POLL_EVERY: Duration = Duration::from_millis(500);
 
@@ -34,26 +35,33 @@ pub(crate) async fn drain(
     shard: u32,
     timeout: Duration,
 ) -> anyhow::Result<String> {
-    let (placement, pool) = placement::read(client, None).await?;
-    let shards = pool.shards;
+    let placement = placement::read(client, None).await?;
+    let pool = pool_of(&placement, shard)?;
+    let shards = placement::shards_of(pool);
     ensure!(
-        shard < shards,
-        "shard {shard} does not exist; the pool has {shards} shards"
+        shards.contains(&shard),
+        "shard {shard} does not exist; the {} has {} shards",
+        placement::title(&placement, pool),
+        shards.len()
     );
     ensure!(
-        placement.usable.iter().any(|other| *other != shard),
+        placement
+            .usable
+            .iter()
+            .any(|other| *other != shard && ShardId(*other).pool() == ShardId(shard).pool()),
         "no other shard can serve the Gateways of shard {shard}; add a shard first"
     );
-    let pods = pods(client, &format!("add {shard} to spec.drainedShards")).await?;
+    let pool = additional_name(pool);
+    let pods = pods(client, pool, &format!("add {shard} to spec.drainedShards")).await?;
     let subject = format!(
         "moving the {} Gateways of shard-{shard} to the other shards",
         placement.gateways_on(shard)
     );
     consent.confirm(Reach::AllTenants(&subject)).await?;
-    pods.change_pool(|spec| json!({"drainedShards": Vec::from_iter(drained_except(spec, shard).into_iter().chain([shard.into()]))})).await?;
+    pods.change_pool(pool, |spec| json!({"drainedShards": Vec::from_iter(drained_except(spec, shard).into_iter().chain([shard.into()]))})).await?;
     let begun = Instant::now();
     loop {
-        let left = placement::read(client, None).await?.0.gateways_on(shard);
+        let left = placement::read(client, None).await?.gateways_on(shard);
         if left == 0 {
             return Ok(format!(
                 "shard-{shard} is drained: {} Gateways have moved. `shardway drain {shard} --undo` uses it again\n",
@@ -75,21 +83,46 @@ pub(crate) async fn undo_drain(
     consent: &Consent,
     shard: u32,
 ) -> anyhow::Result<String> {
-    let pods = pods(client, &format!("remove {shard} from spec.drainedShards")).await?;
+    // The main pool needs no leader for this.
+    let name = if ShardId(shard).pool() == PoolNumber::MAIN {
+        None
+    } else {
+        let placement = placement::read(client, None).await?;
+        Some(pool_of(&placement, shard)?.name.clone())
+    };
+    let pool = name.as_deref();
+    let pods = pods(
+        client,
+        pool,
+        &format!("remove {shard} from spec.drainedShards"),
+    )
+    .await?;
     consent.confirm(Reach::Selected).await?;
-    pods.change_pool(|spec| json!({"drainedShards": drained_except(spec, shard)}))
-        .await?;
+    pods.change_pool(
+        pool,
+        |spec| json!({"drainedShards": drained_except(spec, shard)}),
+    )
+    .await?;
     Ok(format!("shard-{shard} can serve Gateways again\n"))
 }
 
-/// Shows the moves of a rebalance, and starts it unless this is a dry run.
+/// Shows the moves of a rebalance, and starts it unless this is a dry run. `only` names a pool.
 pub(crate) async fn rebalance(
     client: &Client,
     consent: &Consent,
+    only: Option<&str>,
     is_dry_run: bool,
 ) -> anyhow::Result<String> {
-    placement::read(client, None).await?;
-    let moves: Vec<Move> = client.json("/api/v1/rebalance").await?;
+    let mut pools = placement::read(client, None).await?.pools;
+    let mut moves: Vec<Move> = client.json("/api/v1/rebalance").await?;
+    if let Some(only) = only {
+        ensure!(
+            pools.iter().any(|pool| pool.name == only),
+            "the operator reports no pool {only}; omit --pool, or use a name from `shardway shards`"
+        );
+        moves.retain(|step| step.pool == only);
+    }
+    pools.retain(|pool| moves.iter().any(|step| step.pool == pool.name));
     if moves.is_empty() {
         return Ok("the shards are balanced; no tenant needs to move\n".to_owned());
     }
@@ -99,40 +132,74 @@ pub(crate) async fn rebalance(
             step.gateways.unwrap_or_default().to_string(),
             format!("shard-{}", step.from),
             format!("shard-{}", step.to),
+            or_none(step.pool.clone()),
         ]
     });
-    let table = render(&["TENANT", "GATEWAYS", "FROM", "TO"], &Vec::from_iter(rows));
+    let table = render(
+        &["TENANT", "GATEWAYS", "FROM", "TO", "POOL"],
+        &Vec::from_iter(rows),
+    );
     if is_dry_run {
         return Ok(format!("{table}\ndry run: nothing has moved\n"));
     }
-    let pods = pods(client, "change the number in spec.rebalance").await?;
+    let first = pools.first().and_then(additional_name);
+    let pods = pods(client, first, "change the number in spec.rebalance").await?;
     let subject = format!(
         "the rebalance (moves: {}; --dry-run lists them)",
         moves.len()
     );
     consent.confirm(Reach::AllTenants(&subject)).await?;
-    pods.change_pool(
-        |spec| json!({"rebalance": spec["rebalance"].as_i64().unwrap_or(0).wrapping_add(1)}),
-    )
-    .await?;
+    for pool in &pools {
+        pods.change_pool(
+            additional_name(pool),
+            |spec| json!({"rebalance": spec["rebalance"].as_i64().unwrap_or(0).wrapping_add(1)}),
+        )
+        .await?;
+    }
     Ok(format!(
         "{table}\nthe rebalance has started; `shardway placement TENANT` shows its progress\n"
     ))
 }
 
+fn pool_of(placement: &Placement, shard: u32) -> anyhow::Result<&PoolPlacement> {
+    placement::pool_of(placement, shard).with_context(|| {
+        format!("shard {shard} does not exist; `shardway shards` lists the shards")
+    })
+}
+
+/// `None` for the main pool.
+fn additional_name(pool: &PoolPlacement) -> Option<&str> {
+    (ShardId(pool.first_shard).pool() != PoolNumber::MAIN).then_some(&pool.name)
+}
+
+/// The operator reads only the position of a number in its pool, so 1002 and 2 are the same shard.
 fn drained_except(spec: &Value, shard: u32) -> BTreeSet<u64> {
+    let position = u64::from(ShardId(shard).position());
     list(&spec["drainedShards"])
         .filter_map(Value::as_u64)
-        .filter(|other| *other != u64::from(shard))
+        .filter(|other| other % u64::from(PoolNumber::SHARDS_MAX) != position)
         .collect()
 }
 
 /// The installation in a cluster. Without one, the error contains the edit that has the same effect.
-async fn pods(client: &Client, edit: &str) -> anyhow::Result<Arc<Pods>> {
+async fn pods(client: &Client, pool: Option<&str>, edit: &str) -> anyhow::Result<Arc<Pods>> {
     let cluster = client.cluster().with_context(|| {
-        format!(
-            "this command needs a cluster; with a folder, {edit} in a manifest of a ShardPool whose spec.shards is the number of running shards (see docs/tenants.md)"
-        )
+        let manifest = pool.map_or_else(
+            || "a manifest of a ShardPool whose spec.shards is the number of running shards".to_owned(),
+            |name| format!("the manifest of ShardPool {name}"),
+        );
+        format!("this command needs a cluster; with a folder, {edit} in {manifest} (see docs/tenants.md)")
     })?;
     cluster.operator().await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_is_removed_under_its_number_and_under_its_position() {
+        let spec = json!({"drainedShards": [1, 2, 1002, 1003]});
+        assert_eq!(drained_except(&spec, 1002), [1, 1003].into());
+    }
 }

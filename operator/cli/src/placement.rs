@@ -1,25 +1,64 @@
 //! `placement`: the shards of tenants and Gateways.
 
-use anyhow::{Context, ensure};
-use api_admin::installation::{GatewayPlacement, Placement, PoolSize, TenantPlacement};
+use std::ops::Range;
+
+use anyhow::ensure;
+use api::ShardId;
+use api_admin::installation::{GatewayPlacement, Placement, PoolPlacement, TenantPlacement};
 use serde_json::json;
 
 use crate::client::{Client, with_query};
 use crate::output::Output;
 use crate::shards::connected;
 use crate::table::{or_none, render};
-use crate::terminal::line;
+use crate::terminal::{line, one_line};
 
-/// The placement with the Gateways that a name selects, and perhaps others; and the size of the pool, which only the leader has.
-pub(crate) async fn read(
-    client: &Client,
-    name: Option<&str>,
-) -> anyhow::Result<(Placement, PoolSize)> {
-    let placement: Placement = client.json(&rows_of("/api/v1/placement", name)).await?;
-    let pool = placement.pool.clone();
-    let pool =
-        pool.context("this replica of the operator does not lead yet; see `shardway status`")?;
-    Ok((placement, pool))
+/// The placement with the Gateways that a name selects, and perhaps others. It has at least one pool.
+pub(crate) async fn read(client: &Client, name: Option<&str>) -> anyhow::Result<Placement> {
+    let mut placement: Placement = client.json(&rows_of("/api/v1/placement", name)).await?;
+    ensure!(
+        placement.pool.is_some(),
+        "this replica of the operator does not lead yet; see `shardway status`"
+    );
+    // An older operator has one pool, and does not report its name.
+    if placement.pools.is_empty() {
+        placement.pools.push(PoolPlacement {
+            name: String::new(),
+            object: None,
+            first_shard: 0,
+            size: placement.pool.clone(),
+            gateways: placement.tenants.iter().map(|tenant| tenant.gateways).sum(),
+            zones: Vec::new(),
+        });
+    }
+    Ok(placement)
+}
+
+/// The pool that has this shard, or would have it if it were larger.
+pub(crate) fn pool_of(placement: &Placement, shard: u32) -> Option<&PoolPlacement> {
+    let mut pools = placement.pools.iter();
+    pools.find(|pool| ShardId(pool.first_shard).pool() == ShardId(shard).pool())
+}
+
+/// The shards that a pool must have.
+pub(crate) fn shards_of(pool: &PoolPlacement) -> Range<u32> {
+    let size = pool.size.as_ref().map_or(0, |size| size.shards);
+    pool.first_shard..pool.first_shard.saturating_add(size)
+}
+
+/// `pool NAME`, or `pool` for the only one.
+pub(crate) fn title(placement: &Placement, pool: &PoolPlacement) -> String {
+    if placement.pools.len() > 1 {
+        format!("pool {}", pool.name)
+    } else {
+        "pool".to_owned()
+    }
+}
+
+/// The resource that a tenant lacks in a pool, and the fix.
+pub(crate) fn shortage(tenant: &TenantPlacement) -> Option<String> {
+    let shortage = tenant.shortage.as_ref()?;
+    Some(format!("{} in pool {}: {shortage}", tenant.id, tenant.pool))
 }
 
 /// All tenants, or the Gateways that a name selects.
@@ -28,21 +67,8 @@ pub(crate) async fn placement(
     name: Option<&str>,
     output: Output,
 ) -> anyhow::Result<String> {
-    let (placement, pool) = read(client, name).await?;
+    let placement = read(client, name).await?;
     let reports: Vec<serde_json::Value> = client.json("/api/v1/shards").await?;
-    let silent = reports
-        .iter()
-        .take(pool.shards as usize)
-        .filter(|report| connected(report) != "yes");
-    let silent = silent.map(|report| {
-        let shard = report["shard"].as_u64().unwrap_or_default() as u32;
-        format!(
-            "shard-{shard} does not report; it has {} Gateways",
-            placement.gateways_on(shard)
-        )
-    });
-    let problems = Vec::from_iter(pool.shortage.clone().into_iter().chain(silent));
-
     let selected = placement
         .gateways
         .iter()
@@ -57,22 +83,68 @@ pub(crate) async fn placement(
         name.is_none() || selected.iter().any(|gateway| gateway.tenant == tenant.id)
     };
     let owners = Vec::from_iter(placement.tenants.iter().filter(is_shown));
-    let mut value =
-        json!({"pool": pool, "usable": placement.usable, "problems": problems, "tenants": owners});
+    let mut problems = problems_of_pools(&placement, &reports);
+    problems.extend(owners.iter().copied().filter_map(shortage));
+    let mut value = json!({
+        "pool": placement.pool,
+        "pools": placement.pools,
+        "usable": placement.usable,
+        "problems": problems,
+        "tenants": owners,
+    });
     if name.is_some() {
         value["gateways"] = json!(selected);
     }
     output.render(&value, || {
-        let mut head = format!(
-            "pool: {} shards, load {}% ({})\n",
-            pool.shards, pool.load_percent, pool.reason
-        );
+        let pools = placement.pools.iter();
+        let mut head: String = pools.map(|pool| summary(&placement, pool)).collect();
         head.extend(problems.iter().map(|problem| line("problem:", problem)));
         let tables = [head, tenants(&owners)]
             .into_iter()
             .chain(name.map(|_| gateways(&selected)));
         Vec::from_iter(tables).join("\n")
     })
+}
+
+fn problems_of_pools(placement: &Placement, reports: &[serde_json::Value]) -> Vec<String> {
+    let shortages = placement.pools.iter().filter_map(|pool| {
+        let shortage = pool.size.as_ref()?.shortage.clone()?;
+        Some(if placement.pools.len() > 1 {
+            format!("pool {}: {shortage}", pool.name)
+        } else {
+            shortage
+        })
+    });
+    let silent = reports.iter().filter(|report| connected(report) != "yes");
+    let silent = silent.filter_map(|report| {
+        let shard = u32::try_from(report["shard"].as_u64()?).ok()?;
+        shards_of(pool_of(placement, shard)?)
+            .contains(&shard)
+            .then(|| {
+                format!(
+                    "shard-{shard} does not report; it has {} Gateways",
+                    placement.gateways_on(shard)
+                )
+            })
+    });
+    shortages.chain(silent).collect()
+}
+
+/// The line with the size, the load and the zones of a pool.
+fn summary(placement: &Placement, pool: &PoolPlacement) -> String {
+    let mut text = pool.size.as_ref().map_or_else(
+        || "no size yet".to_owned(),
+        |size| {
+            format!(
+                "{} shards, load {}% ({})",
+                size.shards, size.load_percent, size.reason
+            )
+        },
+    );
+    if !pool.zones.is_empty() {
+        text += &format!(", zones {}", pool.zones.join(","));
+    }
+    format!("{}: {}\n", title(placement, pool), one_line(&text))
 }
 
 /// A path with the query for the Gateways that a name selects, or for no Gateways.
@@ -96,6 +168,9 @@ fn tenants(tenants: &[&TenantPlacement]) -> String {
             tenant.gateways.to_string(),
             shard_list(&tenant.shards),
             format!("{} fully, {} partly", tenant.all_shards, tenant.some_shards),
+            or_none(tenant.pool.clone()),
+            or_none(tenant.zones.join(",")),
+            or_none(tenant.lacking_resource.clone().unwrap_or_default()),
         ]
     });
     render(
@@ -105,6 +180,9 @@ fn tenants(tenants: &[&TenantPlacement]) -> String {
             "GATEWAYS",
             "SHARDS",
             "TENANTS IN ITS BLAST RADIUS",
+            "POOL",
+            "ZONES",
+            "LIMITED BY",
         ],
         &Vec::from_iter(rows),
     )
@@ -117,10 +195,11 @@ fn gateways(gateways: &[&GatewayPlacement]) -> String {
             shard_list(&gateway.shards),
             shard_list(&gateway.joining),
             shard_list(&gateway.leaving),
+            or_none(gateway.pool.clone()),
         ]
     });
     render(
-        &["GATEWAY", "SHARDS", "JOINING", "LEAVING"],
+        &["GATEWAY", "SHARDS", "JOINING", "LEAVING", "POOL"],
         &Vec::from_iter(rows),
     )
 }

@@ -20,7 +20,7 @@ async fn endpoint(client: &Client, shard: u32) -> anyhow::Result<Endpoint> {
         return Ok(Endpoint::in_pod(
             "the shard",
             pods.clone(),
-            &pods.of_shard(shard)?,
+            &pods.of_shard(shard).await?,
         ));
     }
     let reports: Vec<Value> = client.json("/api/v1/shards").await?;

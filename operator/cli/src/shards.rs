@@ -1,4 +1,4 @@
-//! `shards`: the pool.
+//! `shards`: the shards of all pools.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::client::Client;
 use crate::objects::plain;
 use crate::output::Output;
-use crate::table::render;
+use crate::table::{or_none, render};
 
 pub(crate) async fn shards(client: &Client, output: Output) -> anyhow::Result<String> {
     let reports = reports(client).await?;
@@ -35,10 +35,17 @@ pub(crate) fn connected(shard: &Value) -> &'static str {
     }
 }
 
+/// The cells with the pool and the zone. An older operator reports no pool.
+pub(crate) fn pool_and_zone(shard: &Value) -> [String; 2] {
+    let zone = shard["zone"].as_str().or(shard["usage"]["zone"].as_str());
+    [shard["pool"].as_str(), zone].map(|cell| or_none(cell.unwrap_or_default().to_owned()))
+}
+
 pub(crate) fn table(shards: &[Value]) -> String {
     let rows: Vec<Vec<String>> = shards
         .iter()
         .map(|shard| {
+            let [pool, zone] = pool_and_zone(shard);
             vec![
                 format!("shard-{}", shard["shard"]),
                 connected(shard).into(),
@@ -51,6 +58,8 @@ pub(crate) fn table(shards: &[Value]) -> String {
                     .map(|bytes| format!("{:.1} MiB", bytes / 1_048_576.0))
                     .unwrap_or_default(),
                 plain(&shard["admin"]),
+                pool,
+                zone,
             ]
         })
         .collect();
@@ -64,6 +73,8 @@ pub(crate) fn table(shards: &[Value]) -> String {
             "REQUESTS",
             "MEMORY",
             "ADMIN",
+            "POOL",
+            "ZONE",
         ],
         &rows,
     )
@@ -86,7 +97,13 @@ fn best_of_each(reports: Vec<Value>) -> Vec<Value> {
             }
             Entry::Occupied(mut entry) => {
                 if is_first_hand(&shard) && !is_first_hand(entry.get()) {
-                    entry.insert(shard);
+                    let earlier = entry.insert(shard);
+                    // Only the leader knows the pools, and its report comes first.
+                    for field in ["pool", "zone", "expected"] {
+                        if let Some(value) = earlier.get(field) {
+                            entry.get_mut()[field] = value.clone();
+                        }
+                    }
                 }
             }
         }
@@ -115,5 +132,14 @@ mod tests {
             .filter_map(|s| s["requestsTotal"].as_u64())
             .collect();
         assert_eq!(requests, [5, 7, 0]);
+    }
+
+    #[test]
+    fn the_report_of_a_follower_gets_the_pool_from_the_leader() {
+        let of_leader = json!({"shard": 1000, "connected": true, "pool": "internal", "zone": "a"});
+        let of_follower = json!({"shard": 1000, "connected": true, "admin": "10.0.0.1:7002"});
+        let best = best_of_each(vec![of_leader, of_follower]);
+        assert_eq!(best[0]["admin"], "10.0.0.1:7002");
+        assert_eq!(pool_and_zone(&best[0]), ["internal", "a"]);
     }
 }

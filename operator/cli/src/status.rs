@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use api::Kind;
+use api::{Kind, TenantId};
 use api_admin::installation::Problem;
 use api_admin::rollout::Rollouts;
 use api_admin::{ListQuery, ObjectProblem, Page, Scope};
@@ -15,9 +15,11 @@ use crate::foreign;
 use crate::notes::{foreign_classes, notes};
 use crate::objects::{list, plain};
 use crate::output::Output;
+use crate::placement;
 use crate::shards;
 use crate::store::Store;
 use crate::targets;
+use crate::tenancy::tenants_in;
 use crate::terminal::one_line;
 
 /// Notes in the output. A folder may contain many unsupported objects.
@@ -88,7 +90,14 @@ impl Status {
         let unprotected = foreign::warnings_for_installation(&store, namespace)
             .await
             .unwrap_or_default();
-        let problems = Vec::from_iter(messages(true).chain(unprotected));
+        // Without a namespace, the operator lists them itself.
+        let shortages = match namespace {
+            Some(namespace) => Box::pin(shortages(client, &store, namespace))
+                .await
+                .unwrap_or_default(),
+            None => Vec::new(),
+        };
+        let problems = Vec::from_iter(messages(true).chain(unprotected).chain(shortages));
         Ok(Self {
             healthy: problems.is_empty(),
             namespace: namespace.map(str::to_owned),
@@ -187,6 +196,29 @@ async fn object_problems(
     client
         .view(&with_query("/api/v1/object-problems", parameters))
         .await
+}
+
+/// The capacity that the tenant of a namespace lacks.
+async fn shortages(
+    client: &Client,
+    store: &Store<'_>,
+    namespace: &str,
+) -> anyhow::Result<Vec<String>> {
+    let mut limited = placement::read(client, None).await?.tenants;
+    limited.retain(|tenant| tenant.shortage.is_some());
+    if limited.is_empty() {
+        return Ok(Vec::new());
+    }
+    // A user who may not read Tenants still sees the tenant of a single namespace.
+    let mut tenants = tenants_in(store, [namespace.to_owned()].into())
+        .await
+        .unwrap_or_default();
+    let own = tenants
+        .remove(namespace)
+        .unwrap_or_else(|| TenantId::Namespace(namespace.to_owned()));
+    let own = own.to_string();
+    limited.retain(|tenant| tenant.id == own);
+    Ok(limited.iter().filter_map(placement::shortage).collect())
 }
 
 /// Removes the failing requests of routes from a page, and returns their lines.

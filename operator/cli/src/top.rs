@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::client::Client;
 use crate::objects::{list, text};
 use crate::placement::shard_list;
-use crate::shards::connected;
+use crate::shards::{connected, pool_and_zone};
 use crate::table::render;
 
 /// Shards report at this interval.
@@ -40,22 +40,23 @@ pub(crate) async fn top(
 
 fn shards(reports: &[Value]) -> String {
     let rows = reports.iter().map(|report| {
-        let name = format!("shard-{}", report["shard"]);
-        match connected(report) {
-            "yes" => {}
-            "no" => return vec![name, "disconnected".into()],
-            other => return vec![name, other.into()],
-        }
+        let mut row = vec![format!("shard-{}", report["shard"])];
         let usage = &report["usage"];
         let total = |field| sum(list(&usage["tenants"]), field).to_string();
-        vec![
-            name,
-            format!("{}m/{}m", usage["cpuMillis"], usage["cpuMillisMax"]),
-            total("requestsPerSec"),
-            total("refusedPerSec"),
-            report["connections"].to_string(),
-            format!("{}Mi", report["rssBytes"].as_u64().unwrap_or(0) >> 20),
-        ]
+        let without_load = |state| [state, "", "", "", ""].map(str::to_owned);
+        row.extend(match connected(report) {
+            "yes" => [
+                format!("{}m/{}m", usage["cpuMillis"], usage["cpuMillisMax"]),
+                total("requestsPerSec"),
+                total("refusedPerSec"),
+                report["connections"].to_string(),
+                format!("{}Mi", report["rssBytes"].as_u64().unwrap_or(0) >> 20),
+            ],
+            "no" => without_load("disconnected"),
+            other => without_load(other),
+        });
+        row.extend(pool_and_zone(report));
+        row
     });
     render(
         &[
@@ -65,6 +66,8 @@ fn shards(reports: &[Value]) -> String {
             "REFUSED/S",
             "CONNECTIONS",
             "MEMORY",
+            "POOL",
+            "ZONE",
         ],
         &Vec::from_iter(rows),
     )

@@ -1,7 +1,7 @@
 //! An installation in a cluster. Its pods are found by their labels, and the API server forwards connections to them.
 
 use anyhow::{Context, bail};
-use api::Kind;
+use api::{Kind, PoolNumber, ShardId};
 use futures::AsyncBufRead;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ListParams, LogParams, Patch, PatchParams, Portforwarder};
@@ -15,13 +15,17 @@ pub(crate) const OPERATOR_PODS: &str =
     "app.kubernetes.io/name=shardway,app.kubernetes.io/component=operator";
 /// Label of the pods of shards.
 pub(crate) const SHARD_PODS: &str = "app.kubernetes.io/name=shardway-shard";
+/// Label with the pool of a shard's pod.
+pub(crate) const POOL_LABEL: &str = "shardway.dev/pool";
+/// Label with the main pool, on the pods of the additional pools.
+pub(crate) const MAIN_POOL_LABEL: &str = "shardway.dev/main-pool";
 /// Port of the admin endpoint in the pods of operators and shards.
 const ADMIN_PORT: u16 = 7002;
 
 pub(crate) struct Pods {
     client: Client,
     pub(crate) namespace: String,
-    /// Name of the operator's ShardPool.
+    /// Name of the main ShardPool.
     pool: Option<String>,
     /// Running pods of the operator, sorted by name.
     pub(crate) replicas: Vec<String>,
@@ -78,23 +82,37 @@ impl Pods {
     }
 
     /// Name of the pod of a shard.
-    pub(crate) fn of_shard(&self, shard: u32) -> anyhow::Result<String> {
-        Ok(api_pool::shard_name(self.pool()?, shard))
+    pub(crate) async fn of_shard(&self, shard: u32) -> anyhow::Result<String> {
+        if ShardId(shard).pool() == PoolNumber::MAIN {
+            return Ok(api_pool::shard_name(self.pool()?, shard));
+        }
+        // Only the pods tell the name of its pool while no operator leads.
+        let pods = self.shards_with(MAIN_POOL_LABEL).await?;
+        let found = pods.iter().find(|pod| {
+            let pool = pod.labels().get(POOL_LABEL);
+            pool.is_some_and(|pool| pod.name_any() == api_pool::shard_name(pool, shard))
+        });
+        found.map(ResourceExt::name_any).with_context(|| {
+            format!("shard-{shard} has no pod; `shardway shards` lists the shards")
+        })
     }
 
-    /// Names of the pods of the shards that run.
+    /// Names of the pods of the shards that run, in all pools.
     pub(crate) async fn running_shards(&self) -> anyhow::Result<Vec<String>> {
-        let labels = format!("{SHARD_PODS},shardway.dev/pool={}", self.pool()?);
+        let main = self.shards_with(POOL_LABEL).await?;
+        let additional = self.shards_with(MAIN_POOL_LABEL).await?;
+        let running = main.iter().chain(&additional).filter(is_running);
+        Ok(running.map(ResourceExt::name_any).collect())
+    }
+
+    /// The pods of the shards that have the name of the main pool in this label.
+    async fn shards_with(&self, label: &str) -> anyhow::Result<Vec<Pod>> {
+        let labels = format!("{SHARD_PODS},{label}={}", self.pool()?);
         let found = self
             .api()
             .list(&ListParams::default().labels(&labels))
             .await;
-        let found = found.context("list the pods of the shards")?;
-        Ok(found
-            .iter()
-            .filter(is_running)
-            .map(ResourceExt::name_any)
-            .collect())
+        Ok(found.context("list the pods of the shards")?.items)
     }
 
     /// The last lines in the log of a pod, and with `follow` all later ones.
@@ -132,9 +150,17 @@ impl Pods {
         Ok((stream, forwarder))
     }
 
-    /// Merges fields into the spec of the operator's ShardPool. `fields` gets the current spec. Fails if the pool changes meanwhile.
-    pub(crate) async fn change_pool(&self, fields: impl Fn(&Value) -> Value) -> anyhow::Result<()> {
-        let (name, info) = (self.pool()?, Kind::ShardPool.info());
+    /// Merges fields into the spec of an additional ShardPool, or with `None` of the main one. `fields` gets the current spec. Fails if
+    /// the pool changes meanwhile.
+    pub(crate) async fn change_pool(
+        &self,
+        additional: Option<&str>,
+        fields: impl Fn(&Value) -> Value,
+    ) -> anyhow::Result<()> {
+        let (name, info) = (
+            additional.map_or_else(|| self.pool(), Ok)?,
+            Kind::ShardPool.info(),
+        );
         let kind = GroupVersionKind::gvk(info.group, info.versions[0], info.kind);
         let pools: Api<DynamicObject> = Api::namespaced_with(
             self.client.clone(),

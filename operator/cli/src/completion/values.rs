@@ -73,6 +73,16 @@ pub(super) async fn at(place: &Place<'_>) -> anyhow::Result<Vec<String>> {
             [tenants(place).await?, paths(place, Kind::Gateway).await?].concat()
         }
         "name" => tenants(place).await?,
+        "pool" => {
+            let pools = crate::placement::read(&client(place).await?, None)
+                .await?
+                .pools;
+            pools
+                .into_iter()
+                .map(|pool| pool.name)
+                .filter(|name| !name.is_empty())
+                .collect()
+        }
         "shard" => shards(place).await?,
         "program" => [
             vec!["operator".to_owned()],

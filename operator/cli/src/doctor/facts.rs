@@ -1,12 +1,13 @@
 //! Reads what the checks need.
 
 use anyhow::Context;
-use api::Kind;
+use api::{Kind, ShardId};
 use futures::future::join_all;
 use serde_json::Value;
 
 use crate::client::{Client, Endpoint, with_query};
-use crate::cluster::{Cluster, OPERATOR_PODS, SHARD_PODS};
+use crate::cluster::{Cluster, MAIN_POOL_LABEL, OPERATOR_PODS, POOL_LABEL, SHARD_PODS};
+use crate::moves::shard_number;
 use crate::objects::{list, text};
 
 /// Objects in a page of a list, and pages of a list.
@@ -44,12 +45,16 @@ pub(super) struct Facts {
 pub(super) struct Installation {
     pub(super) namespace: String,
     pub(super) operators: Vec<Value>,
+    /// The pods of all pools.
     pub(super) shards: Listed,
     /// The `/dump` of some running shards.
     pub(super) shard_dumps: Listed,
     /// The `/api/v1/info` of the leader.
     pub(super) info: Result<Value, String>,
+    /// The main ShardPool.
     pub(super) pool: Result<Value, String>,
+    /// The other ShardPools that its classes name.
+    pub(super) additional_pools: Listed,
     pub(super) claims: Listed,
     /// The GatewayClasses of its controller.
     pub(super) classes: Listed,
@@ -152,24 +157,50 @@ impl Installation {
                 .all(|pod| pod["metadata"]["namespace"] == namespace),
             "there are operators in several namespaces; select one with --system-namespace"
         );
-        let (pool, controller) = (
+        let (main_pool, controller) = (
             variable(&operators[0], "SHARDWAY_POOL"),
             variable(&operators[0], "SHARDWAY_CONTROLLER_NAME"),
         );
-        let labels = format!("{SHARD_PODS},shardway.dev/pool={pool}");
+        let labels =
+            [POOL_LABEL, MAIN_POOL_LABEL].map(|label| format!("{SHARD_PODS},{label}={main_pool}"));
         let [pods, claims] = ["pods", "persistentvolumeclaims"]
             .map(|kind| format!("/api/v1/namespaces/{namespace}/{kind}"));
-        let pool = format!(
-            "/apis/{}/v1alpha1/namespaces/{namespace}/shardpools/{pool}",
+        let pools = format!(
+            "/apis/{}/v1alpha1/namespaces/{namespace}/shardpools",
             api::POOL_GROUP
         );
+        let pool = format!("{pools}/{main_pool}");
         let (shards, pool, claims, classes) = tokio::join!(
-            items(cluster, &pods, Some(("labelSelector", &labels))),
+            join_all(labels.iter().map(|labels| items(
+                cluster,
+                &pods,
+                Some(("labelSelector", labels))
+            ))),
             cluster.request(&pool, None),
             items(cluster, &claims, Some(("labelSelector", OPERATOR_PODS))),
             classes(cluster, &controller),
         );
         let gateways = gateways(cluster, &classes).await;
+        let is_named = |name: &str| {
+            name != main_pool
+                && classes
+                    .iter()
+                    .flatten()
+                    .any(|class| refers_to(class, &namespace, name))
+        };
+        let mut references = classes
+            .iter()
+            .flatten()
+            .filter_map(|class| class["spec"]["parametersRef"]["name"].as_str());
+        // With one pool, the user needs no right to list ShardPools.
+        let mut additional_pools = if references.any(is_named) {
+            items(cluster, &pools, None).await
+        } else {
+            Ok(Vec::new())
+        };
+        if let Ok(pools) = &mut additional_pools {
+            pools.retain(|pool| is_named(&text(&pool["metadata"]["name"])));
+        }
         let (services, xbackends, endpoint_slices) =
             match variable(&operators[0], "SHARDWAY_EXTERNAL_NAMES").as_str() {
                 "true" => (
@@ -192,10 +223,11 @@ impl Installation {
         Ok(Self {
             namespace,
             operators,
-            shards,
+            shards: joined(shards),
             shard_dumps: shard_dumps.map_err(|error| format!("{error:#}")),
             info: info.map_err(|error| format!("{error:#}")),
             pool: pool.map_err(|error| format!("{error:#}")),
+            additional_pools,
             claims,
             classes,
             gateways,
@@ -210,7 +242,9 @@ impl Installation {
 /// Fails only if no shard answers, because another check reports a pod that is not ready.
 async fn shard_dumps(cluster: &Cluster) -> anyhow::Result<Vec<Value>> {
     let pods = cluster.operator().await?;
-    let names = pods.running_shards().await?;
+    let mut names = pods.running_shards().await?;
+    // The first shards of all pools come before the second ones.
+    names.sort_by_key(|name| shard_number(name).map(|shard| ShardId(shard).position()));
     let dumps = names.iter().take(DUMPS_MAX).map(|name| async {
         let shard = Endpoint::in_pod("the shard", pods.clone(), name);
         shard.json::<Value>("/dump").await
@@ -228,6 +262,14 @@ pub(super) fn variable(pod: &Value, name: &str) -> String {
         .filter(|of| of["name"] == name)
         .last();
     found.map(|of| text(&of["value"])).unwrap_or_default()
+}
+
+/// Whether a GatewayClass names this ShardPool.
+pub(super) fn refers_to(class: &Value, namespace: &str, name: &str) -> bool {
+    let reference = &class["spec"]["parametersRef"];
+    reference["kind"] == Kind::ShardPool.name()
+        && reference["namespace"] == namespace
+        && reference["name"] == name
 }
 
 fn path(kind: Kind) -> String {

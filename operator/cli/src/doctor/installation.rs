@@ -31,16 +31,31 @@ pub(super) fn pods(facts: &Facts) -> Vec<Finding> {
             "restore the class with `helm upgrade`",
         ));
     }
+    findings.extend(
+        installation
+            .additional_pools
+            .as_ref()
+            .err()
+            .map(|reason| check.skipped(reason)),
+    );
+    for pool in installation.pools() {
+        if installation.shards.is_err() || !pool.shards.is_empty() || pool.is_at_zero() {
+            continue;
+        }
+        findings.push(if pool.object.is_null() {
+            check.error("the ShardPool is missing", "restore it with `helm upgrade`")
+        } else {
+            check.error(
+                pool.name.map_or_else(
+                    || "the pool has no shards".to_owned(),
+                    |name| format!("pool {name} has no shards"),
+                ),
+                format!("kubectl describe shardpools,statefulsets --namespace {namespace}"),
+            )
+        });
+    }
     match &installation.shards {
         Err(reason) => findings.push(check.skipped(reason)),
-        Ok(shards) if shards.is_empty() && installation.pool.is_err() => {
-            findings
-                .push(check.error("the ShardPool is missing", "restore it with `helm upgrade`"));
-        }
-        Ok(shards) if shards.is_empty() => findings.push(check.error(
-            "the pool has no shards",
-            format!("kubectl describe shardpools,statefulsets --namespace {namespace}"),
-        )),
         Ok(shards) if findings.is_empty() => {
             let (operators, shards) = (installation.operators.len(), shards.len());
             findings.push(check.ok(format!(
@@ -131,20 +146,11 @@ pub(super) fn spread(facts: &Facts) -> Vec<Finding> {
     let (Some(installation), Ok(nodes)) = (&facts.installation, &facts.nodes) else {
         return Vec::new();
     };
-    let shards = installation.shards.as_deref().unwrap_or_default();
-    let mut findings = Vec::new();
-    // The operator needs a majority. Each Gateway needs one shard.
-    let groups = [
-        (
-            "operators",
-            "operator",
-            &installation.operators[..],
-            installation.operators.len() / 2 + 1,
-            3,
-        ),
-        ("shards", "pool", shards, 1, 2),
-    ];
-    for (what, values, pods, needed, places_needed) in groups {
+    let of_group = |what: &str,
+                    values: &str,
+                    pods: &[Value],
+                    needed: usize,
+                    places_needed: usize| {
         let fix = format!(
             "delete one of these pods, or require a spread with {values}.topologySpreadConstraints"
         );
@@ -161,14 +167,27 @@ pub(super) fn spread(facts: &Facts) -> Vec<Finding> {
                     )
                 })
             });
-        findings.extend(match pods.len() {
+        match pods.len() {
             1 => Some(check.warning(
                 format!("only one of the {what} runs"),
                 format!("for production, use at least {places_needed}"),
             )),
             _ => found.map(|message| check.warning(message, fix)),
-        });
-    }
+        }
+    };
+    // The operator needs a majority. Each Gateway needs one shard of its pool.
+    let operators = &installation.operators;
+    let of_operators = of_group(
+        "operators",
+        "operator",
+        operators,
+        operators.len() / 2 + 1,
+        3,
+    );
+    let of_pools = installation.pools().into_iter().filter_map(|pool| {
+        of_group("shards", "pool", &pool.shards, 1, 2).map(|finding| pool.name_in(finding))
+    });
+    let mut findings: Vec<Finding> = of_operators.into_iter().chain(of_pools).collect();
     if findings.is_empty() {
         findings.push(check.ok("the pods use the nodes and zones that the cluster has"));
     }

@@ -8,9 +8,11 @@ use serde_json::Value;
 use super::facts::Facts;
 use super::platform::numbers;
 use super::{Check, Finding};
+use crate::cluster::POOL_LABEL;
 use crate::objects::{list, text};
 
 const CHECK: Check = Check("load balancer");
+const CLASS_LABEL: &str = "gateway.networking.k8s.io/gateway-class-name";
 const AWS_TARGET_TYPE: &str = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type";
 const AWS_TYPE: &str = "service.beta.kubernetes.io/aws-load-balancer-type";
 const AWS_SCHEME: &str = "service.beta.kubernetes.io/aws-load-balancer-scheme";
@@ -135,11 +137,32 @@ impl Controller<'_> {
 }
 
 pub(super) fn check(facts: &Facts) -> Vec<Finding> {
-    let pool = match facts.installation.as_ref().map(|of| &of.pool) {
-        None => &Value::Null,
-        Some(Ok(pool)) => &pool["spec"],
-        Some(Err(reason)) => return vec![CHECK.skipped(reason)],
+    let Some(installation) = &facts.installation else {
+        return check_pool(facts, &Value::Null, &|_| true);
     };
+    if let Err(reason) = &installation.pool {
+        return vec![CHECK.skipped(reason)];
+    }
+    let pools = installation.pools();
+    // The label of the pool always names the main one, so only the class tells the pool.
+    let pool_of = |service: &Value| {
+        let class = text(&service["metadata"]["labels"][CLASS_LABEL]);
+        pools
+            .iter()
+            .find(|pool| pool.classes.contains(&class))
+            .and_then(|pool| pool.name)
+    };
+    let findings = pools.iter().flat_map(|pool| {
+        let findings = check_pool(facts, &pool.object["spec"], &|service| {
+            pool_of(service) == pool.name
+        });
+        findings.into_iter().map(|finding| pool.name_in(finding))
+    });
+    findings.collect()
+}
+
+/// Checks the spec of one pool, and the Services of its Gateways.
+fn check_pool(facts: &Facts, pool: &Value, has_service: &dyn Fn(&Value) -> bool) -> Vec<Finding> {
     if let Some(type_) = pool["service"]["type"]
         .as_str()
         .filter(|type_| *type_ != "LoadBalancer")
@@ -164,9 +187,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Finding> {
     let services = facts.balanced.iter().flatten();
     let services = services
         .filter(|service| {
-            service["metadata"]["labels"]
-                .get("shardway.dev/pool")
-                .is_some()
+            service["metadata"]["labels"].get(POOL_LABEL).is_some() && has_service(service)
         })
         .map(Settings::of_service)
         .map(|settings| (controller(facts, settings).unwrap_or(default), settings));

@@ -49,6 +49,7 @@ fn healthy() -> Facts {
             pool: Ok(
                 json!({"spec": {"loadBalancerDelaySeconds": 220, "service": {"allocateNodePorts": false, "annotations": annotations}}}),
             ),
+            additional_pools: Ok(Vec::new()),
             claims: Ok(vec![json!({"status": {"phase": "Bound"}})]),
             classes: Ok(vec![json!({})]),
             gateways: Ok(Vec::new()),
@@ -110,6 +111,36 @@ fn label(facts: &mut Facts, node: usize, name: &str, value: &str) {
     facts.nodes.as_mut().unwrap()[node]["metadata"]["labels"][name] = json!(value);
 }
 
+/// Adds the pool `internal`, with a pod on each of these nodes.
+fn add_pool(facts: &mut Facts, spec: Value, nodes: &[&str]) {
+    let installation = installed(facts);
+    installation.additional_pools = Ok(vec![
+        json!({"metadata": {"name": "internal"}, "spec": spec}),
+    ]);
+    let pods = nodes.iter().map(|node| {
+        let mut pod = pod(node);
+        pod["metadata"]["labels"] =
+            json!({"shardway.dev/pool": "internal", "shardway.dev/main-pool": "default"});
+        pod
+    });
+    installation.shards.as_mut().unwrap().extend(pods);
+}
+
+#[test]
+fn a_pool_at_zero_needs_no_pods() {
+    let mut facts = healthy();
+    add_pool(
+        &mut facts,
+        json!({"shards": 0, "service": {"type": "ClusterIP"}}),
+        &[],
+    );
+    let findings = examine(&facts);
+    assert!(
+        findings.iter().all(|finding| finding.level == Level::Ok),
+        "{findings:#?}"
+    );
+}
+
 type Mistake = (fn(&mut Facts), &'static str);
 
 #[rustfmt::skip] // a table
@@ -148,6 +179,9 @@ const MISTAKES: &[Mistake] = &[
     (|facts| old_crds(facts, json!({"managedFields": [{"manager": "ingress-operator", "fieldsV1": {"f:spec": {"f:versions": {}}}}]})), "fix: ingress-operator manages"),
     (|facts| label(facts, 0, "kubernetes.io/os", "windows"), "warning nodes: 2 accept pods"),
     (|facts| { label(facts, 0, "kubernetes.io/arch", "arm64"); label(facts, 1, "kubernetes.io/arch", "amd64"); }, "note    nodes: they have the architectures amd64, arm64"),
+    (|facts| add_pool(facts, json!({"shards": 2}), &[]), "error   installation: pool internal has no shards"),
+    (|facts| add_pool(facts, json!({}), &["c", "c"]), "pool internal: 2 of 2 shards are in node c"),
+    (|facts| add_pool(facts, json!({"service": {"allocateNodePorts": false}}), &["a", "b"]), "pool internal: it sends connections to node ports"),
     (has_unknown_controller_without_delay, "no delay for health checks"),
 ];
 

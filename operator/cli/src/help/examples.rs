@@ -55,6 +55,7 @@ const EXAMPLES: &[(&str, &str, &str)] = &[
     ("drain",      "Use it again",                                                      "shardway drain shard-2 --undo"),
     ("rebalance",  "Preview the moves",                                                 "shardway rebalance --dry-run"),
     ("rebalance",  "Start them without a question",                                     "shardway rebalance --yes"),
+    ("rebalance",  "Move only the tenants of one pool",                                 "shardway rebalance --pool internal"),
     ("backup",     "Save the state of a cluster",                                       "shardway backup shardway.backup --context production"),
     ("restore",    "Check the file",                                                    "shardway restore shardway.backup --dry-run"),
     ("restore",    "Restore it into a cluster",                                         "shardway restore shardway.backup --context staging"),

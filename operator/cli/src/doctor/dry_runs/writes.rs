@@ -147,7 +147,23 @@ async fn of_installation(cluster: &Cluster, installation: &Installation) -> anyh
         value.or_else(|| placeholder_variable(name, &installation.namespace, &pod_name))
     });
     let mut plan = Plan::default();
-    plan.add_shards(&pool, settings);
+    let settings = settings.map_err(|error| format!("{error:#}"));
+    // Each pool with its pods, and with the owner of its Gateways' objects, which is the main pool.
+    let mut pools = Vec::new();
+    for facts in installation.pools() {
+        let own: ShardPool =
+            serde_json::from_value(facts.object.clone()).context("read a ShardPool")?;
+        plan.add_shards(&own, settings.clone());
+        let mut owner = pool.clone();
+        owner.spec.service = own.spec.service;
+        let pods: Vec<Pod> = facts
+            .shards
+            .into_iter()
+            .flat_map(serde_json::from_value)
+            .collect();
+        let used = namespaces_with_gateways(installation, &facts.classes);
+        pools.push((owner, pods, facts.classes, used));
+    }
 
     let classes = installation.classes_with_services();
     let mut namespaces = namespaces_with_gateways(installation, &classes);
@@ -162,12 +178,17 @@ async fn of_installation(cluster: &Cluster, installation: &Installation) -> anyh
     if namespaces.is_empty() {
         namespaces = namespaces_without_gateways(cluster, installation);
     }
-    let pods = installation.shards.iter().flatten().cloned();
-    let pods: Vec<Pod> = pods.flat_map(serde_json::from_value).collect();
-    let class = classes.first().map_or("shardway", String::as_str);
     for namespace in &namespaces {
-        let objects = dry_run::new_gateway(&pool, class, namespace, &pods);
-        plan.add(Purpose::NewGateway, objects);
+        for (owner, pods, classes, used) in &pools {
+            // A rule of a namespace can refuse the Services of a pool that it does not use.
+            if used.contains(namespace) || pools.iter().all(|(.., used)| used.is_empty()) {
+                let class = classes.first().map_or("shardway", String::as_str);
+                plan.add(
+                    Purpose::NewGateway,
+                    dry_run::new_gateway(owner, class, namespace, pods),
+                );
+            }
+        }
         for kind in [SERVICE, SLICE] {
             plan.add_existing(cluster, &pool, kind, namespace).await;
         }
@@ -203,8 +224,7 @@ fn namespaces_without_gateways(cluster: &Cluster, installation: &Installation) -
 }
 
 impl Plan {
-    fn add_shards(&mut self, pool: &ShardPool, settings: anyhow::Result<PodSettings>) {
-        let settings = settings.map_err(|error| format!("{error:#}"));
+    fn add_shards(&mut self, pool: &ShardPool, settings: Result<PodSettings, String>) {
         match settings.and_then(|settings| dry_run::shards(pool, &settings)) {
             Ok(objects) => self.add(Purpose::Shards, objects),
             Err(reason) => {

@@ -378,3 +378,44 @@ fn a_pool_has_the_columns_of_kubectl_and_a_condition_to_wait_for() {
     let waited = server.run("wait shardpool/a -n system").unwrap();
     assert!(waited.contains("Ready: all are ready"), "{waited}");
 }
+
+#[test]
+fn drain_and_logs_find_the_pool_of_a_shard() {
+    let up = Up::start("quickstart");
+    let server = ApiServer::start(&up);
+    let pool = |namespace: &str| json!({"apiVersion": "shardway.dev/v1alpha1", "kind": "ShardPool", "metadata": {"name": "internal", "namespace": namespace}, "spec": {"shards": 2}});
+    let reference = json!({"group": "shardway.dev", "kind": "ShardPool", "name": "internal", "namespace": "shardway-system"});
+    let class = json!({
+        "apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "internal"},
+        "spec": {"controllerName": "shardway.dev/gateway-controller", "parametersRef": reference},
+    });
+    up.edit("team-b.yaml", |text| {
+        format!("{text}\n---\n{}\n---\n{class}\n", pool("shardway-system"))
+    });
+    server.put(pool("system"));
+    for (pool, main) in [("foreign", "other"), ("internal", "default")] {
+        let labels = json!({"app.kubernetes.io/name": "shardway-shard", "shardway.dev/pool": pool, "shardway.dev/main-pool": main});
+        server.put(json!({
+            "apiVersion": "v1", "kind": "Pod", "status": {"phase": "Running"},
+            "metadata": {"name": format!("{pool}-shard-1000"), "namespace": "system", "labels": labels},
+        }));
+    }
+
+    for line in ["drain 1000 --yes", "drain 1000 --undo --yes"] {
+        wait_for(line, || server.run(line).ok());
+        let mut targets = server.targets();
+        targets.retain(|target| target.contains("/shardpools"));
+        let is_internal = |target: &String| target.contains("/system/shardpools/internal");
+        assert!(
+            targets.len() == 2 && targets.iter().all(is_internal),
+            "{targets:?}"
+        );
+    }
+    for line in ["logs", "logs 1000"] {
+        let text = server.run(line).unwrap();
+        assert!(
+            text.contains("internal-shard-1000: ") && !text.contains("foreign"),
+            "{text}"
+        );
+    }
+}
