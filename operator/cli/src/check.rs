@@ -11,6 +11,7 @@ mod merged;
 mod notices;
 pub(crate) mod placeholders;
 mod policies;
+mod pools;
 mod problems;
 mod report;
 mod services;

@@ -12,6 +12,7 @@ mod kubeconfig;
 mod migrate;
 mod plan;
 mod policies;
+mod pools;
 mod restrictions;
 mod two_names;
 mod workplace;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api::condition::Reason;
-use api::{Kind, ObjectKey, PoolKey, RouteKey};
+use api::{Kind, ObjectKey, RouteKey};
 use operator_index::Index;
 use operator_objects::{Document, Problem, Unused};
 use operator_source::Manifests;
@@ -15,8 +15,8 @@ use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::Locator;
 use super::{
-    authorizers, ingresses, literals, matches, merged, notices, placeholders, policies, services,
-    unserved, while_asleep,
+    authorizers, ingresses, literals, matches, merged, notices, placeholders, policies, pools,
+    services, unserved, while_asleep,
 };
 use crate::foreign;
 use crate::notes::missing_parents;
@@ -89,6 +89,12 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
                 served.extend(index.route(&route));
             }
         }
+    }
+
+    for (key, problem, is_error) in pools::problems(index) {
+        findings
+            .problems
+            .extend(locator.problem(key, &problem, is_error));
     }
 
     let failed = findings.problems.iter().filter(|problem| problem.is_error);
@@ -228,11 +234,8 @@ impl Findings {
 }
 
 pub(crate) fn translate(index: &Index) -> Translation {
-    // The output of `helm template` contains the ShardPool that its GatewayClass refers to.
-    let pools = index.pools();
-    let pool = pools.min_by_key(|pool| pool.meta.name != api_pool::DEFAULT_POOL);
     let settings = Settings {
-        pool: pool.map(|pool| PoolKey::new(&pool.meta.namespace, &pool.meta.name)),
+        pool: pools::main_pool(index),
         ..Settings::default()
     };
     Translation::full_with(index, settings)

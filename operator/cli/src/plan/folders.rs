@@ -10,6 +10,7 @@ use anyhow::{bail, ensure};
 use api::{Kind, ObjectKey, Timestamp};
 use api_admin::plan::{NotCompared, Plan};
 use api_admin::{ObjectRef, Scope};
+use operator::Exposures;
 use operator_effects::{Change, Problems, State};
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
@@ -102,7 +103,10 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
     sides
         .iter_mut()
         .for_each(|side| side.extend(placeholders.clone()));
-    let [(before, old_problems), (after, mut new_problems)] = sides.each_ref().map(translate);
+    let [
+        (before, old_problems, exposed_before),
+        (after, mut new_problems, exposed_after),
+    ] = sides.each_ref().map(|side| translate(side, &placeholders));
     new_problems.retain(|key, _| !placeholders.contains_key(key));
     let mut plan = Change {
         objects: &changed,
@@ -111,6 +115,7 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
         released_names: &released_names,
     }
     .plan(scope);
+    exposed_before.add_changes(&exposed_after, &|_| false, scope, &mut plan);
     let own = BTreeSet::from_iter(changed.iter().filter(|key| scope.contains(&key.namespace)));
     let is_own = |object: &ObjectRef| {
         object
@@ -269,14 +274,16 @@ fn index_of<'a>(objects: impl Iterator<Item = &'a Object>) -> (Index, Served) {
     (index, ingresses)
 }
 
-fn translate(objects: &Objects) -> (State, Problems) {
+fn translate(objects: &Objects, placeholders: &Objects) -> (State, Problems, Exposures) {
     let (index, ingresses) = index_of(objects.values());
     let translation: Translation = check::translate(&index);
     let state = translation
         .gateways()
         .map(|gateway| (gateway.clone(), translation.entries(gateway)));
+    let is_assumed = |key: &ObjectKey| placeholders.contains_key(key) || !objects.contains_key(key);
     (
         state.collect(),
         status_problems(&index, &ingresses, &translation),
+        Exposures::of(&index, &translation, &is_assumed),
     )
 }

@@ -17,6 +17,7 @@ mod certificates;
 mod choices;
 mod draft;
 mod entries;
+mod exposure;
 mod gateways;
 mod health;
 mod hosts;
@@ -37,6 +38,7 @@ mod traffic;
 
 pub use draft::Drafts;
 pub use entries::{active_gateway, public_ports};
+pub use exposure::Exposures;
 pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, Propagated, inspections};
 pub use issuers::issuer_finding;
 pub use rollouts::{manifest_at, revision_diff};

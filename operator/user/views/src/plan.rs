@@ -11,6 +11,7 @@ use operator_status::status_problems;
 use operator_versions::neighbourhood::Scratch;
 
 use crate::draft::{Drafts, Translated};
+use crate::exposure::Exposures;
 use crate::inspector::{Busy, Inspector};
 
 impl Inspector {
@@ -41,6 +42,9 @@ impl Inspector {
                 .is_some_and(|old| old.releases_names(new))
         });
         let released_names = Vec::from_iter(released_names.map(Event::key));
+        let exposures =
+            |scratch: &Scratch| Exposures::of(&scratch.index, &scratch.translation, &|_| false);
+        let exposed_before = exposures(&scratch);
         let changes = scratch.apply(events).gateways;
         let mut after = problems_in(&scratch, &objects);
         problems
@@ -96,6 +100,10 @@ impl Inspector {
             released_names: &released_names,
         }
         .plan(scope);
+        let is_served = |gateway: &GatewayKey| {
+            changes.contains_key(gateway) && snapshot.gateway(gateway).is_some()
+        };
+        exposed_before.add_changes(&exposures(&scratch), &is_served, scope, &mut plan);
         plan.errors.extend(
             rejected
                 .iter()
