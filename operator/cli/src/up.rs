@@ -8,6 +8,7 @@
 //!
 //! **Invariants**
 //! - Each program has its own process group, and ends when this process ends, also when it is killed.
+//! - The shards of additional pools start and stop as the operator expects them, see [`pools`].
 //! - A program that ends is restarted, with increasing pauses, unless it never worked.
 //! - SIGINT and SIGTERM drain the shards, then stop the operator. The exit code is then 0.
 //! - The terminal shows changes and problems. The programs' logs are in files, see [`logs`].
@@ -19,9 +20,11 @@ mod echo;
 mod examples;
 mod folder_name;
 mod folders;
+mod launcher;
 mod logs;
 mod observe;
 mod overview;
+mod pools;
 mod problems;
 mod programs;
 mod supervise;
@@ -172,7 +175,7 @@ impl Up {
         let mut new_routes = NewRoutes::after(&served);
         drop(served);
         if let Some(observers) = observers {
-            observers.attach(programs.admin, self.programs.shards, examples.commands)?;
+            observers.attach(programs.admin, examples.commands)?;
         }
         let mut problems = Problems::default();
         problems.print_changes(&client, &echo_backends).await;

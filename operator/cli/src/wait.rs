@@ -268,7 +268,7 @@ impl<'w> Waiting<'w> {
             Source::Folder(folder) => folder.observe(&ids).await?,
         };
         for (id, observation) in observed {
-            self.update(&id, &observation);
+            self.update(&id, &observation, matches!(source, Source::Folder(_)));
         }
         // In a cluster, another controller may still create a missing object.
         let Source::Folder(folder) = source else {
@@ -291,7 +291,7 @@ impl<'w> Waiting<'w> {
         Ok(())
     }
 
-    fn update(&mut self, id: &Id, observation: &Observation) {
+    fn update(&mut self, id: &Id, observation: &Observation, is_in_folder: bool) {
         let Some(pending) = self.objects.get_mut(id) else {
             return;
         };
@@ -306,10 +306,12 @@ impl<'w> Waiting<'w> {
             return drop(self.objects.remove(id));
         }
         pending.uid = pending.uid.take().or_else(|| observation.uid());
-        match self
-            .goals
-            .verdict(id.resource, observation, pending.uid.as_deref())
-        {
+        let verdict =
+            is_in_folder.then(|| self.goals.verdict_without_status(id.resource, observation));
+        match verdict.flatten().unwrap_or_else(|| {
+            self.goals
+                .verdict(id.resource, observation, pending.uid.as_deref())
+        }) {
             Verdict::Met(message, problems) => match &mut self.warned {
                 Some(warned) if !problems.is_empty() => warned.push(id.clone()),
                 _ => {

@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 
 use super::child::Child;
 use super::logs::Logs;
-use super::supervise::Supervised;
+use super::supervise::{self, Supervised};
 use super::{READY_TIMEOUT, print_line};
 
 /// Time between two rounds of the example requests.
@@ -118,13 +118,8 @@ impl Observers {
     }
 
     /// Prints the addresses. From now on, it repeats the requests, and follows the admin ports of shards, which change with a restart.
-    pub(super) fn attach(
-        self,
-        operator: SocketAddr,
-        shards: u8,
-        curls: Vec<String>,
-    ) -> anyhow::Result<()> {
-        let mut targets = self.targets(operator, shards);
+    pub(super) fn attach(self, operator: SocketAddr, curls: Vec<String>) -> anyhow::Result<()> {
+        let mut targets = self.targets(operator);
         self.write("targets.json", &targets)?;
         print_line(&format!("Prometheus: http://127.0.0.1:{}", self.prometheus));
         if let Some([otlp, metrics]) = self.collector {
@@ -152,7 +147,7 @@ impl Observers {
                     let _ = requests.wait().await;
                 }
                 tokio::time::sleep(TRAFFIC_EVERY).await;
-                let current = self.targets(operator, shards);
+                let current = self.targets(operator);
                 if current != targets && self.write("targets.json", &current).is_ok() {
                     targets = current;
                 }
@@ -161,15 +156,13 @@ impl Observers {
         Ok(())
     }
 
-    fn targets(&self, operator: SocketAddr, shards: u8) -> Value {
-        let shards = (0..shards)
-            .map(|shard| format!("shard-{shard}"))
-            .filter_map(|name| {
-                Some((
-                    std::fs::read_to_string(self.data.join(&name).join("admin.addr")).ok()?,
-                    name,
-                ))
-            });
+    fn targets(&self, operator: SocketAddr) -> Value {
+        let shards = supervise::names("shard-").into_iter().filter_map(|name| {
+            Some((
+                std::fs::read_to_string(self.data.join(&name).join("admin.addr")).ok()?,
+                name,
+            ))
+        });
         let all = shards.chain([(operator.to_string(), "operator-0".to_owned())]);
         all.map(|(address, name)| json!({"targets": [address], "labels": {"instance": name}}))
             .collect()

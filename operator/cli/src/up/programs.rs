@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use api::Kind;
 use api::condition::{Reason, types};
+use api::{Kind, ShardId};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::sync::mpsc;
@@ -16,8 +16,10 @@ use tokio::time::Instant;
 use super::READY_TIMEOUT;
 use super::claim::{self, Claim};
 use super::folders::OPERATOR_FILE;
+use super::launcher::Launcher;
 use super::logs::{Logs, OperatorLine};
 use super::observe::Observers;
+use super::pools::{AdditionalShards, Report};
 use super::supervise::{self, Supervised};
 use crate::client::Client;
 use crate::objects::conditions;
@@ -29,9 +31,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug, clap::Args)]
 #[group(id = "programs")]
 pub(super) struct Options {
-    /// Number of shards
+    /// Number of shards of the main pool
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=64))]
-    pub(super) shards: u8,
+    shards: u8,
 
     /// Number of traffic threads of each shard
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -108,13 +110,7 @@ impl Programs {
         output: mpsc::Sender<OperatorLine>,
     ) -> anyhow::Result<Self> {
         let bin = options.bin()?;
-        let program = |name: &str| {
-            let mut command = Command::new(bin.join(name));
-            command
-                .arg("--exit-with-parent")
-                .envs(observers.into_iter().flat_map(Observers::variables));
-            command
-        };
+        let variables = observers.map(Observers::variables).unwrap_or_default();
         let shard_addresses = claim::shard_addresses()?;
         let block = shard_addresses.block;
         let (range, gateway_addresses) = match &options.address_range {
@@ -125,8 +121,10 @@ impl Programs {
             }
         };
 
-        let mut operator = program("operator");
+        let mut operator = Command::new(bin.join("operator"));
         operator
+            .arg("--exit-with-parent")
+            .envs(variables.iter().cloned())
             .args(["--source", &format!("dir:{}", folder.display())])
             .arg("--data")
             .arg(&logs.folder)
@@ -151,32 +149,21 @@ impl Programs {
             &admin.to_string(),
         ]);
 
-        for shard in 0..options.shards {
-            let mut command = program("shard-proxy");
-            command
-                .args([
-                    "--operator",
-                    &stream.to_string(),
-                    "--id",
-                    &shard.to_string(),
-                ])
-                .arg("--data")
-                .arg(&logs.folder)
-                .args(["--target-address", &format!("127.0.{block}.{}", shard + 1)])
-                .args(["--workers", &options.workers.to_string()])
-                .args([
-                    "--access-log",
-                    &(options.access_log || observers.is_some() || exports_logs()).to_string(),
-                ])
-                // Not on the shard's own address, whose ports are those of Gateways.
-                .args([
-                    "--admin",
-                    &format!("127.0.{block}.253:{}", options.port(2 + u16::from(shard))),
-                ])
-                // Routes must not lead to the admin endpoints of the operator and of any shard.
-                .args(["--protected", &format!("{admin},127.0.{block}.0/24")]);
-            Supervised::new(&format!("shard-{shard}"), command, logs).start();
+        let launcher = Launcher {
+            program: bin.join("shard-proxy"),
+            variables,
+            has_access_log: options.access_log || observers.is_some() || exports_logs(),
+            workers: options.workers,
+            stream,
+            admin,
+            first_port: options.port_base.map(|_| options.port(2)),
+            block,
+            logs: logs.clone(),
+        };
+        for slot in 0..options.shards {
+            launcher.start(ShardId(slot.into()), slot);
         }
+        tokio::spawn(AdditionalShards::new(launcher, options.shards).follow(Client::at(admin)));
         Ok(Self {
             admin,
             shards: options.shards,
@@ -216,12 +203,15 @@ impl Programs {
     async fn is_served(&self, client: &Client) -> anyhow::Result<bool> {
         // Until the operator has reconciled the folder, the statuses are those of the last run.
         let info: Value = client.json("/api/v1/info").await?;
-        let shards: Vec<Value> = client.json("/api/v1/shards").await?;
-        let connected = shards
+        let shards: Vec<Report> = client.json("/api/v1/shards").await?;
+        let of_main_pool = shards
             .iter()
-            .filter(|shard| shard["connected"] == true)
-            .count();
-        if info["reconciled"] != true || connected < self.shards.into() {
+            .filter(|shard| shard.connected && shard.is_of_main_pool());
+        let is_missing = |shard: &Report| shard.expected == Some(true) && !shard.connected;
+        if info["reconciled"] != true
+            || of_main_pool.count() < self.shards.into()
+            || shards.iter().any(is_missing)
+        {
             return Ok(false);
         }
         let statuses: Vec<Value> = client.json("/api/v1/statuses").await?;

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::child::Child;
@@ -31,6 +33,9 @@ struct State {
 }
 
 static PROGRAMS: LazyLock<Mutex<BTreeMap<String, State>>> = LazyLock::new(Mutex::default);
+
+/// Set by [`stop`], so that no new shard starts while `up` ends.
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
 
 fn with_state<T>(name: &str, change: impl FnOnce(&mut State) -> T) -> T {
     let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
@@ -74,11 +79,14 @@ impl Supervised {
         }
     }
 
-    /// Starts the program, and restarts it until [`stop`].
-    pub(super) fn start(&self) {
+    /// Starts the program, and restarts it until [`stop`] or [`retire`]. The task ends with its last process.
+    pub(super) fn start(&self) -> JoinHandle<()> {
         // Removes the log of the last run. Without the file, errors are still printed.
         let _ = std::fs::File::create(self.logs.file(&self.name));
-        tokio::spawn(self.clone().run());
+        with_state(&self.name, |state| {
+            state.is_stopping = IS_ENDING.load(Ordering::SeqCst);
+        });
+        tokio::spawn(self.clone().run())
     }
 
     /// Sets flags for the next starts: pairs of a flag and its value, which replace earlier values.
@@ -152,7 +160,14 @@ impl Supervised {
 
     /// Waits for the end of the program and of its log. Returns the exit status as text.
     async fn wait(&self, mut child: Child) -> String {
-        with_state(&self.name, |state| state.pid = Some(child.id()));
+        let is_stopping = with_state(&self.name, |state| {
+            state.pid = Some(child.id());
+            state.is_stopping
+        });
+        // The request to stop came before the process had an id.
+        if is_stopping {
+            signal(child.id(), rustix::process::Signal::TERM);
+        }
         if let (Some(stdout), Some(output)) = (child.stdout.take(), self.output.clone()) {
             tokio::spawn(async move { logs::forward_revisions(stdout, &output).await });
         }
@@ -206,13 +221,34 @@ pub(super) fn failed() -> Option<String> {
         .map(|(name, _)| name.clone())
 }
 
-/// Stops all programs with this prefix, and waits for their end.
+/// The names of the programs with this prefix.
+pub(super) fn names(prefix: &str) -> Vec<String> {
+    let programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
+    let names = programs.keys().filter(|name| name.starts_with(prefix));
+    names.cloned().collect()
+}
+
+/// Stops one program and forgets it, so that it can start again. `task` is that of its start.
+pub(super) async fn retire(name: String, task: JoinHandle<()>) {
+    stop_selected(|other| other == name).await;
+    // A task that has panicked has ended too.
+    let _ = task.await;
+    let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
+    programs.remove(&name);
+}
+
+/// Stops all programs with this prefix, and waits for their end. No further program starts afterwards.
 pub(super) async fn stop(prefix: &str) {
+    IS_ENDING.store(true, Ordering::SeqCst);
+    stop_selected(|name| name.starts_with(prefix)).await;
+}
+
+async fn stop_selected(is_selected: impl Fn(&str) -> bool) {
     let pids: Vec<(String, u32)> = {
         let mut programs = PROGRAMS.lock().unwrap_or_else(PoisonError::into_inner);
         programs
             .iter_mut()
-            .filter(|(name, _)| name.starts_with(prefix))
+            .filter(|(name, _)| is_selected(name))
             .filter_map(|(name, state)| {
                 state.is_stopping = true;
                 Some((name.clone(), state.pid?))

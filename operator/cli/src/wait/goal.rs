@@ -138,6 +138,18 @@ impl<'g> Goals<'g> {
         }
     }
 
+    /// In a folder, a ShardPool gets no status, so it is in effect once the operator has read it.
+    /// Returns `None` if [`Goals::verdict`] decides.
+    pub(super) fn verdict_without_status(
+        self,
+        resource: Resource,
+        observation: &Observation,
+    ) -> Option<Verdict> {
+        let is_read = matches!(observation, Observation::Present { object, .. } if object["status"].is_null());
+        (is_read && self.0.is_empty() && resource.kind() == Some(api::Kind::ShardPool))
+            .then(|| Verdict::Met("is read by the operator".into(), Vec::new()))
+    }
+
     /// `uid` is that of the first observation: as in kubectl, an object counts as deleted when another one has its name.
     pub(super) fn verdict(
         self,

@@ -144,6 +144,7 @@ guides! {
     task_ip_allowlist: "docs/tasks/ip-allowlist.md",
     task_jwt: "docs/tasks/jwt.md",
     task_platform_policies: "docs/tasks/platform-policies.md",
+    task_pools: "docs/tasks/pools.md",
     task_publish: "docs/tasks/publish.md",
     task_rate_limit: "docs/tasks/rate-limit.md",
     task_redirects: "docs/tasks/redirects.md",

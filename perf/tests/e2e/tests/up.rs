@@ -1,5 +1,7 @@
 //! Tests `up` from the view of a user: quick start, edits, mistakes, crashes.
 
+mod pools;
+
 use std::net::TcpListener;
 use std::process::Command;
 use std::sync::Arc;
