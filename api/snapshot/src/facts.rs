@@ -261,8 +261,9 @@ pub struct Backend {
     #[n(5)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Box<BackendSettings>>,
-    /// The number of shards in each zone that send requests to it, if its endpoints prefer zones. A
-    /// shard derives from it which part of its requests stays in its zone. It needs
+    /// The ratio of the shards among the zones, in lowest terms, if its endpoints prefer zones. It is
+    /// empty if the Gateways of this backend differ in that. A shard derives from it which part of its
+    /// requests stays in its zone; a shard whose zone is not listed uses all endpoints evenly. It needs
     /// [`Level::SHARD_ZONES`](crate::Level::SHARD_ZONES).
     #[n(6)]
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -77,6 +77,11 @@ metadata:
   labels:
     app.kubernetes.io/name: shardway
     {{- include "shardway.labels" $ | nindent 4 }}
+  {{- if not $isMain }}
+  # Gateways without a class are not served. With the class, they stay until they have left a removed pool.
+  annotations:
+    helm.sh/resource-policy: keep
+  {{- end }}
 spec:
   controllerName: {{ $.Values.gatewayClass.controllerName }}
   description: Gateways on shared proxies, each with its own address

@@ -272,7 +272,7 @@ metrics! {
         "Tenants of each `pool` that saturate their shards and cannot get more, by `resource`. Only the leader reports it.";
     POOL_SINGLE_ZONE_TENANTS = "shardway_pool_single_zone_tenants", "shardway.pool.single.zone.tenants", "{tenant}",
         "Tenants of each `pool` with several shards that are all in one zone, although the pool has several zones. Only the leader reports it.";
-    POOL_REPAIRS = "shardway_pool_repairs_total", "shardway.pool.repairs", "{move}",
+    POOL_REPAIRS = "shardway_pool_repairs", "shardway.pool.repairs", "{move}",
         "Tenants that this leader has moved to another shard of a `pool` by itself, by `cause`: `spread` over zones and nodes, or `load`.";
     POOL_SHARD_INFO = "shardway_pool_shard_info", "shardway.pool.shard.info", "{shard}",
         "1 for each `shard`, with its `pool` and its `zone`. Only the leader reports it.";
