@@ -17,7 +17,7 @@ func TestPrometheus(t *testing.T) {
 	installed, selector := namespace{t, system}, "--selector=release=kube-prometheus-stack"
 	monitors, rules := installed.get("podmonitors", selector), installed.get("prometheusrules", selector)
 	dashboards := installed.get("configmaps", "--selector=grafana_dashboard=1")
-	if len(monitors) != 2 || len(rules) != 1 || len(dashboards) == 0 {
+	if len(monitors) != 3 || len(rules) != 1 || len(dashboards) == 0 {
 		t.Fatalf("found %d PodMonitors, %d PrometheusRules and %d dashboards", len(monitors), len(rules), len(dashboards))
 	}
 	var jobs []object
