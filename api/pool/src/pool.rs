@@ -69,7 +69,8 @@ pub struct ShardPoolSpec {
     /// Each change of this number distributes the tenants evenly, by their load. `shardway rebalance` changes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebalance: Option<i64>,
-    /// Numbers of shards whose Gateways move to other shards. Their pods stay. `shardway drain` changes this field.
+    /// Numbers of shards whose Gateways move to other shards. Their pods stay. Only the last three digits count, so 1 and 1001 are
+    /// both the second shard of this pool. `shardway drain` changes this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1000), inner(range(min = 0)))]
     pub drained_shards: Vec<i32>,

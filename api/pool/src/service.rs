@@ -260,6 +260,23 @@ impl ServiceSettings {
         }
     }
 
+    /// Narrows settings that were valid earlier to the present source ranges of their pool.
+    pub fn confine_to(&mut self, pool: &Self) {
+        let allowed = &pool.load_balancer_source_ranges;
+        if allowed.is_empty() {
+            return;
+        }
+        if self.service_type() == ServiceType::NodePort {
+            self.type_ = Some(pool.service_type());
+        }
+        let own = &mut self.load_balancer_source_ranges;
+        *own = if own.is_empty() {
+            allowed.clone()
+        } else {
+            networks::intersection(own, allowed)
+        };
+    }
+
     /// Checks that these settings admit no client that the source ranges of the pool exclude.
     fn check_within(&self, pool: &Self) -> Result<(), ParametersError> {
         let allowed = &pool.load_balancer_source_ranges;

@@ -48,7 +48,19 @@ impl Pipeline {
                 .unread
                 .contains(&Kind::Gateway.object(&of.gateway.namespace, &of.gateway.name))
         });
-        let pools = services.additional_pools_with_pods();
+        // A new number could be that of another pool's pods, which would then get this pool's keys.
+        let must_know_pods = self
+            .planner
+            .has_unnumbered_pool(&self.state.snapshot_copy());
+        let term = self.leadership.borrow().own_term();
+        while must_know_pods
+            && services.additional_pools_with_pods().is_none()
+            && term.is_some()
+            && self.leadership.borrow().own_term() == term
+        {
+            tokio::time::sleep(LIST_INTERVAL).await;
+        }
+        let pools = services.additional_pools_with_pods().unwrap_or_default();
         if !pools.is_empty() {
             let plan = self
                 .planner

@@ -64,7 +64,7 @@ impl Pipeline {
         match spec {
             Some(spec) => self.pool_changed(&spec),
             None => tracing::warn!(
-                "no ShardPool found; committed Gateways stay where they are, new ones are placed on two shards"
+                "no ShardPool found; committed Gateways stay where they are, and a class that names it gets no new ones"
             ),
         }
     }

@@ -20,6 +20,7 @@ use operator_kubernetes::Client;
 use operator_objects::spec::XBackend;
 use operator_planner::{Planner, Pool};
 use operator_status::{GatewayFacts, StatusAddress};
+use operator_translate::TenantSettings;
 use tokio::sync::{mpsc, watch};
 
 /// The Services of all Gateways, and the pools that serve them.
@@ -147,13 +148,10 @@ impl GatewayServices {
             .chain(additional)
     }
 
-    /// The highest shard of each additional pool that has pods.
-    pub(crate) fn additional_pools_with_pods(&self) -> BTreeMap<Name, ShardId> {
+    /// The highest shard of each additional pool that has pods; `None` until the pods are listed.
+    pub(crate) fn additional_pools_with_pods(&self) -> Option<BTreeMap<Name, ShardId>> {
         let pods = self.service_controller.pods();
-        pods.borrow()
-            .as_ref()
-            .map(ShardPods::additional_pools)
-            .unwrap_or_default()
+        pods.borrow().as_ref().map(ShardPods::additional_pools)
     }
 
     pub(crate) fn scale_workloads(&self, actions: Vec<(Workload, WakeAction)>) {
@@ -340,7 +338,14 @@ impl GatewayServices {
                 self.unread.insert(gateway);
                 continue;
             }
-            let Some(settings) = settings.or_else(|| published.cloned()) else {
+            let kept = || {
+                let mut kept = published?.clone();
+                if let Some((of_pool, _)) = self.pool_settings(planner, &gateway) {
+                    kept.settings.confine_to(of_pool);
+                }
+                Some(kept)
+            };
+            let Some(settings) = settings.or_else(kept) else {
                 self.service_controller.keep_address(gateway);
                 continue;
             };
@@ -492,7 +497,16 @@ impl GatewayServices {
     fn desired_settings(&self, planner: &Planner, gateway: &GatewayKey) -> Option<DesiredService> {
         let infrastructure = planner.translation().infrastructure(gateway)?;
         let (of_pool, _) = self.pool_settings(planner, gateway)?;
-        let mut settings = match &infrastructure.parameters {
+        let mut parameters = infrastructure.parameters.clone();
+        // Translation compares them with the pool of the class. If that is refused, the Gateway is in another one.
+        let tenant = TenantSettings::of(
+            planner.index(),
+            &planner.index().tenant_of(&gateway.namespace),
+        );
+        if let Some((parameters, allowed)) = parameters.as_mut().zip(tenant.allowed_service()) {
+            allowed.restrict_parameters(of_pool, parameters);
+        }
+        let mut settings = match &parameters {
             None => of_pool.clone(),
             Some(parameters) => match of_pool.overridden(parameters) {
                 Ok(settings) => settings,

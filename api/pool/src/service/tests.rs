@@ -131,3 +131,24 @@ fn node_ports_of_a_gateway_replace_those_of_the_pool() {
     assert_eq!(ports(pool.overridden(&fixed(443)).unwrap()), [443]);
     assert!(pool.overridden(&fixed(0)).is_err());
 }
+
+#[test]
+fn kept_settings_admit_no_client_that_the_pool_or_the_gateway_excludes() {
+    let with_ranges = |ranges: &[&str]| ServiceSettings {
+        load_balancer_source_ranges: ranges.iter().map(|range| (*range).to_owned()).collect(),
+        ..ServiceSettings::default()
+    };
+    let pool = with_ranges(&["10.0.0.0/8"]);
+    for (kept, expected) in [
+        (&[][..], "10.0.0.0/8"),
+        (&["0.0.0.0/0"], "10.0.0.0/8"),
+        (&["10.1.0.0/16", "192.0.2.0/24"], "10.1.0.0/16"),
+        (&["192.0.2.0/24"], "0.0.0.0/32"),
+    ] {
+        let mut settings = with_ranges(kept);
+        settings.type_ = Some(ServiceType::NodePort);
+        settings.confine_to(&pool);
+        assert_eq!(settings.load_balancer_source_ranges, [expected]);
+        assert_eq!(settings.service_type(), ServiceType::LoadBalancer);
+    }
+}

@@ -277,7 +277,7 @@ metrics! {
     POOL_SHARD_INFO = "shardway_pool_shard_info", "shardway.pool.shard.info", "{shard}",
         "1 for each `shard`, with its `pool` and its `zone`. Only the leader reports it.";
     ROUTES_REFUSED = "shardway_routes_refused", "shardway.routes.refused", "{object}",
-        "Routes that are not served because their namespace exceeds the limit for its configuration.";
+        "Routes that are not served because their namespace or their tenant exceeds the limit for its configuration.";
     GATEWAYS_AT_LIMIT = "shardway_gateways_at_limit", "shardway.gateways.at_limit", "{gateway}",
         "Gateways that have reached a limit, by limit. Their conditions name what is not served.";
     NAMESPACES_AT_LIMIT = "shardway_namespaces_at_limit", "shardway.namespaces.at_limit", "{namespace}",

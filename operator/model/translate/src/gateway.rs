@@ -63,7 +63,7 @@ pub(crate) struct GatewayOutput {
     pub(crate) infrastructure: Option<GatewayInfrastructure>,
     /// Its `gatewayClassName`, if it is served.
     pub(crate) class: Option<String>,
-    /// Its pool; `None` if it must stay where it is.
+    /// Its pool; `None` if it must stay in the pool of its committed placement.
     pub(crate) pool: Option<api::PoolName>,
     /// The ConfigMap with its parameters, even if it does not exist.
     pub(crate) config_map: Option<ObjectKey>,
@@ -163,7 +163,12 @@ pub(crate) fn translate_gateway(
             return Some(output);
         }
     };
+    // Without valid settings, its Service would stay that of the former pool.
+    let keeps_service = settings.pool.is_some() && output.infrastructure.is_none();
+    let served = served.filter(|served| served.is_of(gateway));
+    output.pool = served.and_then(|served| served.pool.clone());
     match pool {
+        Ok(_) if keeps_service && served.is_some() => {}
         Ok(pool) => output.pool = Some(pool),
         Err(problem) => {
             let message = format!("{problem}; until then, the Gateway stays where it is served");

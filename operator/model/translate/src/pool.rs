@@ -27,16 +27,23 @@ pub struct ServedAs {
     generation: i64,
     /// `None` if it is not known, because the committed entry lacks it.
     class: Option<String>,
+    /// `None` if only its committed placement tells.
+    pub(crate) pool: Option<PoolName>,
 }
 
 impl ServedAs {
-    /// Reads the entry of a Gateway.
-    pub fn of(spec: &GatewaySpec, class: Option<String>) -> Self {
+    /// Reads the committed entry of a Gateway.
+    pub fn committed(spec: &GatewaySpec) -> Self {
+        Self::of(spec, None, None)
+    }
+
+    pub(crate) fn of(spec: &GatewaySpec, class: Option<String>, pool: Option<PoolName>) -> Self {
         Self {
             uid: spec.uid.clone(),
             front: spec.sharing.as_ref().and_then(Sharing::front).cloned(),
             generation: spec.generation,
             class,
+            pool,
         }
     }
 
@@ -49,7 +56,12 @@ impl ServedAs {
                 .and_then(|class| class.front()),
             generation: gateway.meta.generation,
             class: Some(gateway.class_name.clone()),
+            pool: None,
         }
+    }
+
+    pub(crate) fn is_of(&self, gateway: &Gateway) -> bool {
+        gateway.meta.uid == self.uid
     }
 
     /// Whether the Gateway can stay where it is although its class is refused. With another class, it
@@ -58,16 +70,20 @@ impl ServedAs {
         let front = view
             .class(&gateway.class_name)
             .and_then(|class| class.front());
-        let has_policies = |class: &str| {
+        let is_other_class_with_policies = |class: &str| {
             class != gateway.class_name
                 && !view.inherited_policies_of(&class_object(class)).is_empty()
         };
         let loses_policies = match &self.class {
-            Some(class) => has_policies(class),
+            Some(class) => is_other_class_with_policies(class),
+            // The former class is unknown. With the same generation, it is the present one.
+            // Otherwise, it can be any class.
             None if self.generation == gateway.meta.generation => false,
-            None => view.classes().any(|(class, _)| has_policies(class)),
+            None => view
+                .classes()
+                .any(|(class, _)| is_other_class_with_policies(class)),
         };
-        gateway.meta.uid == self.uid && front == self.front && !loses_policies
+        self.is_of(gateway) && front == self.front && !loses_policies
     }
 }
 

@@ -117,7 +117,7 @@ impl<'v> TenantSettings<'v> {
     }
 
     /// `None` allows all settings.
-    pub(crate) fn allowed_service(self) -> Option<&'v AllowedService> {
+    pub fn allowed_service(self) -> Option<&'v AllowedService> {
         self.own.service.as_ref().or(self.defaults.service.as_ref())
     }
 }

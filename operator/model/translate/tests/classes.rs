@@ -342,3 +342,28 @@ fn outside_a_cluster_a_foreign_pool_is_rejected_and_features_follow_our_own_sche
             .contains("in namespace shardway-system, or remove it")
     );
 }
+
+#[test]
+fn a_gateway_whose_service_cannot_follow_stays_in_its_pool() {
+    let mut fixture = cluster();
+    fixture.apply(Object::ShardPool(pool("system", "internal")));
+    let mut gateway = Gateway::clone(fixture.index.gateway(&web()).unwrap());
+    let valid = gateway.clone();
+    gateway.parameters_ref = Some(ObjectRef {
+        kind: GroupKind::new("", "ConfigMap"),
+        namespace: None,
+        name: "missing".into(),
+    });
+    fixture.apply(Object::Gateway(gateway));
+    fixture.apply(with_parameters(
+        "shardway.dev",
+        "ShardPool",
+        "system",
+        "internal",
+    ));
+    assert_eq!(fixture.translation.pool(&web()), Some(&api::PoolName::Main));
+    let changes = fixture.apply(Object::Gateway(valid));
+    let internal = api::PoolName::Additional("internal".into());
+    assert_eq!(fixture.translation.pool(&web()), Some(&internal));
+    assert!(changes.pools.contains(&web()));
+}

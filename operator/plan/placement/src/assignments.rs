@@ -80,8 +80,8 @@ pub struct Assignments {
     dedicated: BTreeSet<ShardId>,
     /// See [`Assignments::set_common_min`].
     common_min: usize,
-    /// See [`Assignments::set_common_for_load`].
-    common_for_load: usize,
+    /// See [`Assignments::set_common_kept_from_widening`].
+    common_kept_from_widening: usize,
     loads: BTreeMap<ShardId, u64>,
     /// Tenants whose fact may have changed.
     changed: BTreeSet<TenantId>,

@@ -114,7 +114,7 @@ impl Planner {
         now: Duration,
         reports: &ShardReports,
     ) -> Plan {
-        self.read_pools();
+        self.sync_additional_pools();
         self.resize_pool(now, reports);
         let mut demands: BTreeMap<TenantId, Demands> = BTreeMap::new();
         for (shard, report) in reports {
@@ -191,6 +191,7 @@ impl Planner {
             .filter(|(_, pool)| pool.size().is_none_or(|size| size.shards > 0));
         let is_complete = running
             .filter_map(|(number, _)| self.allocator.pool(number))
+            .filter(|pool| pool.gateways() > 0)
             .flat_map(Assignments::usable)
             .all(|shard| reports.contains_key(shard));
         self.tenancy

@@ -236,7 +236,7 @@ impl Planner {
         for gateway in &changes.pools {
             if let Some(current) = self.allocator.pool_of(gateway)
                 && self
-                    .wanted_pool(gateway)
+                    .open_wanted_pool(gateway)
                     .is_some_and(|wanted| wanted != current)
                 && !changes.gateways.get(gateway).is_some_and(changes_listeners)
             {
@@ -328,7 +328,7 @@ impl Planner {
             true => Vec::new(),
             false => self.versions.kept_listeners(committed, gateway),
         };
-        let pool = self.wanted_pool(gateway);
+        let pool = self.open_wanted_pool(gateway);
         let request = delta::placement_request(
             self.versions.index(),
             self.versions.translation(),

@@ -156,6 +156,12 @@ impl Planner {
         candidates.min_by_key(|pool| (pool.meta.name != DEFAULT_POOL, pool.meta.created_at))
     }
 
+    /// Whether a class names an additional pool that has no committed number.
+    pub fn has_unnumbered_pool(&self, committed: &RoutingSnapshot) -> bool {
+        let mut named = additional_pools(self.index(), self.translation().settings());
+        named.any(|pool| committed.additional_pool(&pool.meta.name).is_none())
+    }
+
     /// Plans the numbers of the pools that have pods, but no fact, because the operator has lost its
     /// state. `highest` is the highest shard of each. Call [`Planner::restore`] after the commit.
     pub fn adopt_pool_numbers(
@@ -208,7 +214,7 @@ impl Planner {
     }
 
     /// The pool that a Gateway must be in; `None` if it must stay where it is.
-    pub(crate) fn wanted_pool(&mut self, gateway: &GatewayKey) -> Option<PoolNumber> {
+    pub(crate) fn open_wanted_pool(&mut self, gateway: &GatewayKey) -> Option<PoolNumber> {
         match self.translation().pool(gateway)?.clone() {
             PoolName::Main => Some(PoolNumber::MAIN),
             PoolName::Additional(name) => Some(self.open_pool(&name)),
@@ -217,7 +223,7 @@ impl Planner {
 
     /// Reads the ShardPools of the additional pools, and closes those that are gone and unused.
     /// Cost: O(pools × classes).
-    pub(crate) fn read_pools(&mut self) {
+    pub(crate) fn sync_additional_pools(&mut self) {
         if self.index().level() < Level::POOLS {
             return;
         }
@@ -238,8 +244,8 @@ impl Planner {
                 let changed = self.allocator.pool_mut(number).take_changed();
                 self.tenancy.left_closed_pools.extend(changed);
                 self.allocator.remove_pool(number);
-                self.set_delay_of(number, None);
                 self.pools.open.remove(&number);
+                self.set_delay_of(number, None);
                 self.pools.closed.push(name);
             }
         }
@@ -264,6 +270,7 @@ impl Planner {
         for name in std::mem::take(&mut self.pools.closed) {
             let number = self.pools.numbers[&name];
             if self.pool(number).is_none() {
+                // A fact without usable shards marks a closed pool, and keeps its number reserved.
                 let (state, dedicated) = Default::default();
                 let fact = Fact::AdditionalPool(AdditionalPool {
                     number,
@@ -304,6 +311,7 @@ impl Planner {
         self.pools.open.insert(PoolNumber::MAIN, main);
         for (name, AdditionalPool { number, state, .. }) in committed.additional_pools() {
             self.pools.numbers.insert(name.clone(), number);
+            // The pool is closed; only its number stays.
             if state.usable.is_empty() {
                 continue;
             }
@@ -319,7 +327,8 @@ impl Planner {
         }
     }
 
-    /// Returns the number of an additional pool, and brings its settings up to date.
+    /// Opens an additional pool, gives it a number if it has none, and reads its ShardPool. Returns
+    /// the number.
     fn open_pool(&mut self, name: &Name) -> PoolNumber {
         let number = self.pools.numbers.get(name).copied().unwrap_or_else(|| {
             let highest = self.pools.numbers.values().max();
@@ -375,6 +384,7 @@ impl Planner {
         if let Some(pool) = self.pools.open.get_mut(&number) {
             pool.load_balancer_delay = delay;
         }
+        // Without a cluster there are no load balancers, so additional pools change no delay.
         if self.translation().settings().pool.is_none() && number != PoolNumber::MAIN {
             return;
         }

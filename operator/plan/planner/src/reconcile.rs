@@ -17,7 +17,7 @@ impl Planner {
     /// committed. Cost: O(committed entries).
     pub fn reconcile(&mut self, committed: &RoutingSnapshot, unread: &Unread) -> Change {
         let mut update = self.versions.review_all(committed, unread);
-        self.read_pools();
+        self.sync_additional_pools();
         let mut plan = Plan::default();
         let gateways: BTreeSet<GatewayKey> =
             self.versions.translation().gateways().cloned().collect();

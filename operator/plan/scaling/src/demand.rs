@@ -187,15 +187,17 @@ fn measure_traffic<'a>(
             connections: total.connections * f64::from(usage.connections) / open.max(1.0),
             memory: 0.0,
         };
-        let host = assignments
+        // Traffic on another tenant's Gateway counts for that Gateway's owner, whose placement brings
+        // it here. It also counts for the route's tenant if this is one of its own shards.
+        let gateway_owner = assignments
             .gateway_tenant_of_guest
             .get(&(shard, usage.tenant.clone()));
         let is_own_shard = || {
             let own = assignments.tenants().get(&usage.tenant);
             own.is_some_and(|own| own.shards.contains(&shard))
         };
-        let own = (host.is_none() || is_own_shard()).then_some(&usage.tenant);
-        for tenant in host.into_iter().chain(own) {
+        let own = (gateway_owner.is_none() || is_own_shard()).then_some(&usage.tenant);
+        for tenant in gateway_owner.into_iter().chain(own) {
             let load = tenants.entry(tenant).or_default();
             load.all += demand;
             if usage.limited_by.is_none() {

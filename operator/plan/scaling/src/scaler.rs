@@ -128,7 +128,7 @@ impl PoolScaler {
         self.size.load_percent = percent(sums.demand.cpu);
         self.utilization = sums.all.divided_by(sums.shards.max(1) as f64);
         let (resource, demand) = sums.demand.highest();
-        assignments.set_common_for_load((demand / sizing.target()).ceil() as usize);
+        assignments.set_common_kept_from_widening((demand / sizing.target()).ceil() as usize);
         if sizing.shards_max.is_none() {
             (self.needed, self.cause) = (None, None);
             self.size.is_scale_in_delayed = false;
@@ -401,9 +401,9 @@ struct CommonLoad {
     shards: usize,
     /// What more shards could take over, including what these shards refuse.
     demand: Demand,
-    /// The same with all tables.
+    /// `demand` plus the tables that each common shard has.
     all: Demand,
-    /// The higher one of their CPU and of the number of shards that have run out of connections.
+    /// In shards: the CPU in use, or the number of shards that refuse connections, whichever is higher.
     used_up: f64,
 }
 

@@ -48,7 +48,7 @@ struct History {
 
 /// The load of a tenant in one second.
 #[derive(Debug, Default, Clone, Copy)]
-pub(crate) struct Current {
+pub(crate) struct TenantSample {
     /// See [`Assignment::traffic`].
     traffic: f64,
     /// The sum of all its shards.
@@ -67,7 +67,7 @@ pub(crate) struct Observation<'a> {
     pub(crate) size_limit: Option<Limit>,
     /// Whether each usable shard has reported.
     pub(crate) is_complete: bool,
-    pub(crate) tenants: BTreeMap<TenantId, Current>,
+    pub(crate) tenants: BTreeMap<TenantId, TenantSample>,
 }
 
 impl Widening {
@@ -98,9 +98,9 @@ impl Widening {
             history.traffic += difference * if difference > 0.0 { RISE } else { FALL };
             assignments.set_traffic(&tenant, history.traffic as u32);
 
-            let is_on_all = assignment.tier == Tier::Shared
+            let is_on_all_common_shards = assignment.tier == Tier::Shared
                 || assignment.sharing_gateways > 0 && !assignment.has_own_addresses();
-            let shards = if is_on_all {
+            let shards = if is_on_all_common_shards {
                 common
             } else {
                 assignment.shards.len()
@@ -111,8 +111,11 @@ impl Widening {
                 .filter(|(hot, _)| 2 * hot > shards)
                 .map(|(_, resource)| resource);
             history.count(lacking.is_some());
-            let limit = history.limit(observation, &assignment, is_on_all, common);
-            if let Some(shortage) = history.shortage(lacking, limit) {
+            let limit = history.limit(observation, &assignment, is_on_all_common_shards, common);
+            if history.hot_seconds.max(history.cool_seconds) >= SHORTAGE_SECONDS {
+                let shortage = lacking
+                    .zip(limit)
+                    .map(|(resource, limit)| Shortage { resource, limit });
                 assignments.set_shortage(&tenant, shortage);
             }
 
@@ -120,7 +123,7 @@ impl Widening {
                 && lacking.is_none()
                 && current.fits(shards.div_ceil(2), sizing.target());
             history.calm_since = is_calm.then(|| history.calm_since.unwrap_or(now));
-            let wanted = if is_on_all {
+            let wanted = if is_on_all_common_shards {
                 0
             } else {
                 history.wanted(&assignment, sizing, now)
@@ -170,41 +173,27 @@ impl History {
         &self,
         observation: &Observation<'_>,
         assignment: &Assignment,
-        is_on_all: bool,
+        is_on_all_common_shards: bool,
         common: usize,
     ) -> Option<Limit> {
         let shards = assignment.shards.len();
-        if !is_on_all && shards >= observation.sizing.shards_per_gateway_max as usize {
+        if !is_on_all_common_shards && shards >= observation.sizing.shards_per_gateway_max as usize
+        {
             return Some(Limit::ShardsPerGateway);
         }
         let has_all = assignment.tier == Tier::Shuffle && shards >= common;
-        let waits_for_pool = is_on_all || has_all || shards < assignment.widened_to;
+        let waits_for_pool = is_on_all_common_shards || has_all || shards < assignment.widened_to;
         let has_waited = (self.hot_seconds >= NEW_SHARDS_SECONDS).then_some(Limit::NewShards);
         observation
             .size_limit
             .or(has_waited)
             .filter(|_| waits_for_pool)
     }
-
-    /// The shortage from now on; `None` if it stays as it is.
-    #[allow(clippy::option_option)] // the outer one says whether it changes
-    fn shortage(
-        &self,
-        lacking: Option<Resource>,
-        limit: Option<Limit>,
-    ) -> Option<Option<Shortage>> {
-        let has_lasted = self.hot_seconds.max(self.cool_seconds) >= SHORTAGE_SECONDS;
-        has_lasted.then(|| {
-            Some(Shortage {
-                resource: lacking?,
-                limit: limit?,
-            })
-        })
-    }
 }
 
-impl Current {
-    /// Whether the tenant would be clearly below one of the two conditions for being hot on so many shards.
+impl TenantSample {
+    /// Whether the tenant would not be hot with only so many shards: for each resource, they stay below
+    /// the target, or its own part stays well below [`HOT_PART`].
     fn fits(&self, shards: usize, target: f64) -> bool {
         let part = self.used.divided_by(shards.max(1) as f64);
         DIVISIBLE.into_iter().all(|resource| {
@@ -215,9 +204,9 @@ impl Current {
 }
 
 /// Sums the load of each tenant.
-pub(crate) fn by_tenant(loads: &PoolLoad<'_>, target: f64) -> BTreeMap<TenantId, Current> {
+pub(crate) fn by_tenant(loads: &PoolLoad<'_>, target: f64) -> BTreeMap<TenantId, TenantSample> {
     let saturation = Demand::saturation(target);
-    let mut tenants: BTreeMap<TenantId, Current> = BTreeMap::new();
+    let mut tenants: BTreeMap<TenantId, TenantSample> = BTreeMap::new();
     for shard in loads.values() {
         for (tenant, load) in &shard.tenants {
             let current = tenants.entry((*tenant).clone()).or_default();

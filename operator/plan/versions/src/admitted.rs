@@ -86,7 +86,7 @@ impl Taken {
         let spec = committed_gateway(committed, gateway);
         let served = spec
             .as_ref()
-            .map(|spec| (gateway.clone(), ServedAs::of(spec, None)));
+            .map(|spec| (gateway.clone(), ServedAs::committed(spec)));
         self.served.extend(served);
         self.objects
             .entry(QuotaObject::Gateway(gateway.clone()))

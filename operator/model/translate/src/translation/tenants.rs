@@ -66,10 +66,11 @@ impl Translation {
         Some(crate::ServedAs::of(
             output.spec.as_ref()?,
             output.class.clone(),
+            output.pool.clone(),
         ))
     }
 
-    /// The pool of a Gateway; `None` if it must stay where it is.
+    /// The pool of a Gateway; `None` if it must stay in the pool of its committed placement.
     pub fn pool(&self, key: &GatewayKey) -> Option<&api::PoolName> {
         self.gateways.get(key)?.output.pool.as_ref()
     }

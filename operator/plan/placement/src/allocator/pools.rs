@@ -111,7 +111,7 @@ impl Allocator {
         highest
     }
 
-    /// Counts a Gateway for its tenant in its pool. The allocator does not contain `allocation` now.
+    /// Counts a Gateway for its tenant in its pool. The caller has taken `allocation` out of the allocator.
     pub(super) fn set_tenant(
         &mut self,
         gateway: &GatewayKey,
@@ -125,7 +125,7 @@ impl Allocator {
             || allocation.sharing != request.sharing
             || allocation.pool != pool;
         if is_changed {
-            self.count_for(allocation, pool, &request.tenant, request.sharing.clone());
+            self.move_count_to(allocation, pool, &request.tenant, request.sharing.clone());
         }
         self.pool_mut(pool).set_tier(&request.tenant, request.tier);
         if is_changed && request.sharing == Some(Sharing::Front) {
@@ -133,7 +133,7 @@ impl Allocator {
         }
     }
 
-    fn count_for(
+    fn move_count_to(
         &mut self,
         allocation: &mut Allocation,
         pool: PoolNumber,
@@ -164,7 +164,7 @@ impl Allocator {
                     .and_then(|pool| pool.tenants().get(&tenant));
                 let tier = before.map(|assignment| assignment.requested_tier);
                 let sharing = member.sharing.clone();
-                self.count_for(&mut member, pool, &tenant, sharing);
+                self.move_count_to(&mut member, pool, &tenant, sharing);
                 self.pool_mut(pool)
                     .set_tier(&tenant, tier.unwrap_or_default());
             }

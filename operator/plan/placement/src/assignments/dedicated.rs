@@ -32,8 +32,8 @@ impl Assignments {
     }
 
     /// Sets the number of common shards that their load needs. A busy tenant gets only the others.
-    pub fn set_common_for_load(&mut self, shards: usize) {
-        let is_lower = shards < std::mem::replace(&mut self.common_for_load, shards);
+    pub fn set_common_kept_from_widening(&mut self, shards: usize) {
+        let is_lower = shards < std::mem::replace(&mut self.common_kept_from_widening, shards);
         let has_spare = self.common().count() > self.common_min().max(shards);
         if is_lower && has_spare && self.dedicated.len() < self.dedicated_needed() {
             self.assign_all(&self.common().collect());
@@ -109,12 +109,13 @@ impl Assignments {
                 // A busy tenant takes only the shards that the others can spare, and empty ones first.
                 let spare = free
                     .len()
-                    .saturating_sub(self.common_min().max(self.common_for_load));
+                    .saturating_sub(self.common_min().max(self.common_kept_from_widening));
                 let held = current.iter().filter(|shard| free.contains(shard)).count();
+                // It keeps its shards while one common shard remains, and always gets the usual number.
                 let available = spare.max(held.min(free.len() - 1)).max(count);
-                let count = self.dedicated_wanted(&assignment).min(available);
-                let is_growing = held > 0 && count > held.max(self.shards_per_gateway);
-                let shards = self.choose(free, current, count, |shard| {
+                let granted = self.dedicated_wanted(&assignment).min(available);
+                let is_growing = held > 0 && granted > held.max(self.shards_per_gateway);
+                let shards = self.choose(free, current, granted, |shard| {
                     is_growing && self.load(shard) > 0
                 });
                 self.dedicated.extend(&shards);

@@ -73,7 +73,7 @@ impl Assignments {
             let is_dedicated = self.dedicated.contains(&step.from);
             self.replace_shard(&step);
             moves.push(step);
-            // All tenants of the new shard must leave it, which is enough for one round.
+            // The new dedicated shard evicts all its tenants, so make no further move in this round.
             if is_dedicated {
                 return moves;
             }
@@ -117,15 +117,16 @@ impl Assignments {
             let before = self.crowding(from, &others);
             let is_better = |to: &ShardId| {
                 !shards.contains(to)
-                    && self.is_located_as_well(*to, from)
+                    && self.has_known_place_like(*to, from)
                     && self.crowding(*to, &others) < before
                     && (assignment.tier != Tier::Dedicated
                         || !self.is_last_common_of_zone(*to, from))
             };
             let candidates: Vec<ShardId> = self.common().filter(is_better).collect();
-            let bound = candidates
-                .first()
-                .map(|_| LOAD_BOUND * self.mean_load() + 1.0)?;
+            if candidates.is_empty() {
+                return None;
+            }
+            let bound = LOAD_BOUND * self.mean_load() + 1.0;
             let to = candidates.into_iter().min_by_key(|to| {
                 let is_full = self.load(*to) as f64 > bound;
                 (
@@ -139,8 +140,9 @@ impl Assignments {
         })
     }
 
-    /// A shard in an unknown place only looks better.
-    fn is_located_as_well(&self, shard: ShardId, other: ShardId) -> bool {
+    /// Whether the zone and the node of `shard` are known wherever those of `other` are. An unknown
+    /// place counts as uncrowded, so a move there would only seem to help.
+    fn has_known_place_like(&self, shard: ShardId, other: ShardId) -> bool {
         [&self.zones, &self.nodes]
             .iter()
             .all(|places| places.contains_key(&shard) || !places.contains_key(&other))

@@ -31,7 +31,11 @@ impl Additional {
 
     /// Labels an object. While the finalizer holds the ShardPool, the object has no owner: a deletion
     /// in the foreground would otherwise remove it at once.
-    pub(super) fn adopt<K: Resource + Serialize>(&self, object: &mut K, is_held: bool) {
+    pub(super) fn label_and_detach_if_held<K: Resource + Serialize>(
+        &self,
+        object: &mut K,
+        is_held: bool,
+    ) {
         object
             .labels_mut()
             .insert(MAIN_POOL.into(), self.main.name.to_string());

@@ -239,7 +239,7 @@ impl Reconciler {
             && let Ok(mut service) = headless_service(&pool)
         {
             if let Some(additional) = &self.additional {
-                additional.adopt(&mut service, is_held);
+                additional.label_and_detach_if_held(&mut service, is_held);
             }
             let owner = (self.pool.name.as_str(), self.additional.as_ref());
             let (store, retries) = (&mut self.services, &mut self.retries);
@@ -543,7 +543,7 @@ impl Reconciler {
         let mut set = stateful_set(pool, &template, replicas, update)?;
         if let Some(additional) = &self.additional {
             additional.set_ordinals(&mut set);
-            additional.adopt(&mut set, is_held);
+            additional.label_and_detach_if_held(&mut set, is_held);
         }
         let owner = (self.pool.name.as_str(), self.additional.as_ref());
         let (store, retries) = (&mut self.stateful_sets, &mut self.retries);

@@ -49,7 +49,7 @@ impl GuardObjects {
         let owner = (name.as_str(), Some(additional));
         if additional.guards.has_budgets {
             let mut budget = guards::budget(pool);
-            additional.adopt(&mut budget, is_held);
+            additional.label_and_detach_if_held(&mut budget, is_held);
             let store = &mut self.budgets;
             Box::pin(apply_changed(
                 client,
@@ -66,7 +66,7 @@ impl GuardObjects {
         }
         let policy = |name, rules| {
             let mut policy = guards::policy(pool, name, rules);
-            additional.adopt(&mut policy, is_held);
+            additional.label_and_detach_if_held(&mut policy, is_held);
             policy
         };
         let (store, clients) = (&mut self.policies, Clients::of(&pool.spec.allowed_clients));

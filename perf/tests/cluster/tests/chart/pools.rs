@@ -41,6 +41,8 @@ fn each_entry_has_its_own_pool_and_class_and_changes_no_other_object() {
     let spare = json!({"shardsPerGateway": 2, "resources": resources});
     assert_eq!(named(&all, "ShardPool", "spare")["spec"], spare);
     for (class, pool) in [("private", "internal"), ("shardway-spare", "spare")] {
+        let annotations = &named(&all, "GatewayClass", class)["metadata"]["annotations"];
+        assert_eq!(annotations["helm.sh/resource-policy"], "keep");
         assert_eq!(
             named(&all, "GatewayClass", class)["spec"]["parametersRef"]["name"],
             pool
