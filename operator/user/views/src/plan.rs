@@ -100,9 +100,7 @@ impl Inspector {
             released_names: &released_names,
         }
         .plan(scope);
-        let is_served = |gateway: &GatewayKey| {
-            changes.contains_key(gateway) && snapshot.gateway(gateway).is_some()
-        };
+        let is_served = |gateway: &GatewayKey| snapshot.gateway(gateway).is_some();
         exposed_before.add_changes(&exposures(&scratch), &is_served, scope, &mut plan);
         plan.errors.extend(
             rejected

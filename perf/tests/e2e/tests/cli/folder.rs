@@ -352,7 +352,7 @@ fn budgets_placement_and_a_shard_have_json() {
     assert_eq!(placement["pool"]["shards"], 2);
     assert_eq!(
         placement["gateways"],
-        json!([{"gateway": "team-a/web", "tenant": "namespace/team-a", "shards": [0, 1], "joining": [], "leaving": []}])
+        json!([{"gateway": "team-a/web", "tenant": "namespace/team-a", "shards": [0, 1], "joining": [], "leaving": [], "pool": "default"}])
     );
     assert_eq!(json("shards shard-1 -o json")["shard"], 1);
     let served = rows(&run(&up, "shards 1").unwrap());
