@@ -1,4 +1,4 @@
-//! An API server in memory, with versions, uids, conflicts and watches that can fall behind. It validates nothing.
+//! An API server in memory, with versions, uids, conflicts, finalizers and watches that can fall behind. It validates nothing.
 
 mod requests;
 
@@ -85,6 +85,14 @@ fn line(type_: &str, object: &Value) -> Bytes {
     format!("{{\"type\":\"{type_}\",\"object\":{object}}}\n").into()
 }
 
+fn has_finalizer(object: &Value) -> bool {
+    object["metadata"]["finalizers"][0].is_string()
+}
+
+fn is_terminating(object: &Value) -> bool {
+    object["metadata"]["deletionTimestamp"].is_string()
+}
+
 pub(crate) fn key(plural: &str, namespace: &str, name: &str) -> Key {
     (plural.into(), namespace.into(), name.into())
 }
@@ -103,7 +111,7 @@ impl ApiServer {
             .take_while(move |(key, _)| key.0 == plural)
     }
 
-    /// Creates or replaces an object. Without a status, the old one stays.
+    /// Creates or replaces an object. Without a status or finalizers, the old ones stay.
     pub(crate) fn put(&mut self, key: Key, mut object: Value) {
         let (old, version) = (self.objects.get(&key).cloned(), self.changes.len() + 1);
         if key.0 == "services" && object["spec"]["clusterIP"].is_null() {
@@ -115,6 +123,16 @@ impl ApiServer {
         let metadata = old.as_ref().map_or(&first, |old| &old["metadata"]);
         for field in ["uid", "creationTimestamp", "resourceVersion"] {
             object["metadata"][field] = metadata[field].clone();
+        }
+        for field in ["finalizers", "deletionTimestamp"] {
+            if let Some(value) = metadata.get(field)
+                && object["metadata"][field].is_null()
+            {
+                object["metadata"][field] = value.clone();
+            }
+        }
+        if is_terminating(&object) && !has_finalizer(&object) {
+            return self.remove(&key);
         }
         let is_new_spec = old.as_ref().is_none_or(|old| old["spec"] != object["spec"]);
         object["metadata"]["generation"] =
@@ -137,6 +155,21 @@ impl ApiServer {
     }
 
     pub(crate) fn delete(&mut self, key: &Key) {
+        match self.get(key).filter(|object| has_finalizer(object)) {
+            Some(object) if is_terminating(object) => {}
+            Some(object) => {
+                let mut object = object.clone();
+                let metadata = &mut object["metadata"];
+                metadata["deletionTimestamp"] = json!(format!("{:.0}", jiff::Timestamp::now()));
+                metadata["generation"] = json!(metadata["generation"].as_i64().map(|old| old + 1));
+                let object = self.record("MODIFIED", key, object);
+                self.objects.insert(key.clone(), object);
+            }
+            None => self.remove(key),
+        }
+    }
+
+    fn remove(&mut self, key: &Key) {
         if let Some(object) = self.objects.remove(key) {
             self.record("DELETED", key, Arc::unwrap_or_clone(object));
         }

@@ -12,10 +12,14 @@
 //! | `ports` | A port in the EndpointSlice of a Gateway is closed, or belongs to that Gateway. | each step |
 //! | `services` | A Service is not deleted while its Gateway exists. | each step |
 //! | `writers` | No replica writes to the API server after one with a later term. | each step |
+//! | `pools` | A shard has a table, a private key or a secret only of a Gateway that was accepted for its pool at some time. | each step |
+//! | `moves` | With several pools, a served Gateway keeps endpoints, and is served at each, unless one of its shards has had a fault or all data was lost. | each step |
+//! | `strays` | After 10 s without a reported problem, a shard has nothing of a Gateway that is neither in its pool nor moving from or to it. | each second |
 //! | `freshness` | After 10 s without a reported problem, the shards serve the routes and endpoints from before that time. | each second |
-//! | `rest` | After the last fault, all shards come to serve the newest specs, and the facts are exactly those that Gateways need. | at the end |
+//! | `rest` | After the last fault, all shards come to serve the newest specs, and the facts are exactly those that Gateways need. Each Gateway, its keys and the settings of its Service are in its pool only, and unused pools are released. | at the end |
 
 mod committed;
+mod pools;
 mod progress;
 
 use std::collections::BTreeMap;
@@ -25,11 +29,12 @@ use api::GatewayKey;
 use shard_proxy_table::SubTable;
 
 use self::committed::Ledger;
+use self::pools::Continuity;
 pub(crate) use self::progress::{Freshness, at_rest};
 use crate::api_server::{ApiServer, key};
 use crate::shard::BAD;
-use crate::users::{NAMESPACES, SELECTED};
-use crate::world::World;
+use crate::users::{NAMESPACES, SELECTED, Users};
+use crate::world::{SHARDS_PER_POOL, World};
 
 /// The first panic of any task.
 static PANIC: OnceLock<String> = OnceLock::new();
@@ -37,14 +42,18 @@ static PANIC: OnceLock<String> = OnceLock::new();
 /// `Err` describes a violation.
 pub(crate) type Checked = Result<(), String>;
 
+/// The place of the shard, and the port, of each ready endpoint of a Gateway.
+type Slices = Vec<(GatewayKey, usize, u16)>;
+
 #[derive(Default)]
 pub(crate) struct Checks {
     ledger: Ledger,
+    continuity: Continuity,
     /// A new history serves all live versions, because it has no others.
     has_lost_all: bool,
     /// The changes of the API server that were checked.
     api_version: usize,
-    slices: Vec<(GatewayKey, usize, u16)>,
+    slices: Slices,
     /// The highest term of a writer in each Raft group.
     terms: BTreeMap<String, u64>,
 }
@@ -68,13 +77,14 @@ impl Checks {
         };
     }
 
-    pub(crate) fn after_step(&mut self, world: &World) -> Checked {
+    pub(crate) fn after_step(&mut self, world: &World, users: &Users) -> Checked {
         ensure(PANIC.get().is_none(), || "panics: see above".into())?;
         let has_new_slices = self.check_api_server(&mut world.api.lock())?;
         for endpoint in world.network.endpoints.lock().values() {
             self.ledger
                 .check(&endpoint.state.snapshot.read(), self.has_lost_all)?;
         }
+        let mut has_changed = has_new_slices;
         for (number, shard) in world.shards.iter().enumerate() {
             let Some(mut served) = shard.running.as_ref().map(|(_, plane)| plane.0.lock()) else {
                 continue;
@@ -82,6 +92,8 @@ impl Checks {
             if !std::mem::take(&mut served.has_changed) && !has_new_slices {
                 continue;
             }
+            has_changed = true;
+            pools::check_boundary(number, &served, users)?;
             for (gateway, _, port) in self.slices.iter().filter(|(_, shard, _)| *shard == number) {
                 let owner = served.owner_of(*port).unwrap_or(gateway);
                 ensure(owner == gateway, || {
@@ -97,6 +109,9 @@ impl Checks {
                     format!("{violation}, in {} on shard {number}", table.gateway())
                 })?;
             }
+        }
+        if has_changed && !self.has_lost_all && world.shards.len() > SHARDS_PER_POOL {
+            self.continuity.check(world, &self.slices)?;
         }
         Ok(())
     }
@@ -148,7 +163,7 @@ impl Checks {
         for (type_, (plural, namespace, _), object) in
             &api.changes[std::mem::replace(&mut self.api_version, api.changes.len())..]
         {
-            has_new_slices |= plural == "endpointslices";
+            has_new_slices |= plural == "endpointslices" || plural == "pods";
             if (*type_, plural.as_str()) == ("DELETED", "services")
                 && let Some(gateway) = api.get(&key("gateways", namespace, "g"))
             {
@@ -169,8 +184,7 @@ fn ensure(holds: bool, violation: impl FnOnce() -> String) -> Checked {
     if holds { Ok(()) } else { Err(violation()) }
 }
 
-/// The shard and the port of each ready endpoint of a Gateway.
-fn slices(api: &ApiServer) -> Vec<(GatewayKey, usize, u16)> {
+fn slices(api: &ApiServer) -> Slices {
     let mut all = Vec::new();
     for ((_, namespace, _), slice) in api.all("endpointslices") {
         let ready = slice["endpoints"]

@@ -3,12 +3,12 @@
 use std::io;
 
 use rand::Rng;
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, IteratorRandom};
 use shard_proxy_subscribe::MemoryDisk;
 
 use crate::network::Host;
 use crate::operator::Folder;
-use crate::world::{HOSTS, World};
+use crate::world::{OPERATORS, SHARDS_PER_POOL, World};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fault {
@@ -38,7 +38,12 @@ impl Fault {
         let host = match world.random.random_range(0..10) {
             0..4 => Host::Operator(world.leader()?.ordinal),
             4..6 => Host::Operator(any),
-            6..9 => Host::Shard(any),
+            6..9 if world.shards.len() == SHARDS_PER_POOL => Host::Shard(any),
+            6..9 => {
+                let places = 0..world.shards.len();
+                let with_pods = places.filter(|place| world.shards[*place].id().is_some());
+                Host::Shard(with_pods.choose(&mut world.random)?)
+            }
             _ => return Some((Host::ApiServer, Self::RefusedSlices)),
         };
         let all = [
@@ -63,6 +68,10 @@ impl Fault {
 
     pub(crate) fn inject(self, host: Host, world: &mut World) -> io::Result<()> {
         tracing::warn!(fault = ?self, ?host, "FAULT");
+        if let Host::Shard(place) = host {
+            world.shards[place].has_had_fault = true;
+        }
+        let hosts = world.hosts();
         let cut = |others: &[Host]| {
             others
                 .iter()
@@ -70,8 +79,8 @@ impl Fault {
         };
         match (self, host) {
             (Self::Pause, _) => drop(world.paused.insert(host)),
-            (Self::Isolation, _) => cut(&[&HOSTS[..], &[Host::ApiServer]].concat()),
-            (Self::Partition, _) => cut(&HOSTS[..3]),
+            (Self::Isolation, _) => cut(&[&hosts[..], &[Host::ApiServer]].concat()),
+            (Self::Partition, _) => cut(&OPERATORS),
             (Self::NoApiServer, _) => cut(&[Host::ApiServer]),
             (Self::RefusedSlices, _) | (_, Host::ApiServer) => {
                 world.api.lock().refused_plural = Some("endpointslices");

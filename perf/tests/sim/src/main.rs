@@ -1,24 +1,26 @@
-//! Runs the real pipeline, Raft, distributor, members and subscribers of three operators and three shards on one thread.
+//! Runs the real pipeline, Raft, distributor, members and subscribers of three operators and the shards of up to three pools on one thread.
 //!
 //! ```text
-//!   scenario: users, faults --> api_server <--> operator (x3) <--network--> shard (x3)
+//!   scenario: users, faults --> api_server <--> operator (x3) <--network--> shard (x3 to 9)
 //!                                    \______________ checks, after each step ______________/
 //! ```
 //!
 //! **Invariants**
 //! - The seed determines everything. Each seed has a process of its own, in which `determinism` replaces the clocks and the random numbers.
-//! - Each check has a [`Mutation`] that it detects.
+//! - Each check has a [`Mutation`] or a [`Plant`] that it detects.
 //!
 //! It deliberately does not simulate: gRPC and TLS, requests, torn writes (see `operator/replicate/consensus`), etcd as the store.
 
 mod api_server;
 mod checks;
+mod controllers;
 mod determinism;
 mod disk;
 mod faults;
 mod fork;
 mod network;
 mod operator;
+mod plant;
 mod process;
 mod relay;
 mod scenario;
@@ -35,6 +37,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use api::mutation::Mutation;
 use clap::Parser;
 
+use crate::plant::Plant;
 use crate::scenario::{Scenario, Start};
 
 /// Groups of seeds that may fail before a run stops.
@@ -60,6 +63,9 @@ struct Flags {
     /// Inject a fault of api/src/mutation.rs into the code
     #[arg(long, value_parser = mutation)]
     mutation: Option<Mutation>,
+    /// Plant a fault around the code, in seeds with several pools
+    #[arg(long)]
+    plant: Option<Plant>,
 }
 
 fn mutation(name: &str) -> Result<Mutation, String> {
@@ -101,7 +107,7 @@ fn run_all_groups(flags: &Flags) -> bool {
     );
     let run = |group: Vec<String>| {
         Command::new(std::env::current_exe()?)
-            .args(mutation_flag(flags).split_whitespace())
+            .args(fault_flags(flags).split_whitespace())
             .arg("--group")
             .args(group)
             .stdout(Stdio::null())
@@ -145,7 +151,7 @@ fn run_group(seeds: &[u64], flags: &Flags) -> bool {
     // This thread may have drawn the keys of its hash maps already.
     let thread = std::thread::Builder::new().stack_size(64 << 20);
     let work = || {
-        first_failure(seeds, &folder)
+        first_failure(seeds, flags.plant, &folder)
             .inspect_err(|error| report(&**error))
             .ok()
     };
@@ -161,12 +167,16 @@ fn run_group(seeds: &[u64], flags: &Flags) -> bool {
     };
     eprintln!(
         "replay it: cargo xtask sim{profile} --seed {seed}{} --log",
-        mutation_flag(flags)
+        fault_flags(flags)
     );
     false
 }
 
-fn first_failure(seeds: &[u64], folder: &Path) -> Result<Option<u64>, Box<dyn Error>> {
+fn first_failure(
+    seeds: &[u64],
+    plant: Option<Plant>,
+    folder: &Path,
+) -> Result<Option<u64>, Box<dyn Error>> {
     let mut scenario = Scenario::start(Start::of(seeds[0]), folder)?;
     let mut files = Vec::new();
     for file in std::fs::read_dir(folder)? {
@@ -176,7 +186,7 @@ fn first_failure(seeds: &[u64], folder: &Path) -> Result<Option<u64>, Box<dyn Er
     for &seed in seeds {
         if !fork::in_copy(|| {
             scenario
-                .play(seed)
+                .play(seed, plant)
                 .inspect_err(|error| report(&**error))
                 .is_ok()
         })? {
@@ -196,9 +206,8 @@ fn report(failure: &dyn Error) {
     eprintln!("after {:.1?}, {failure}", determinism::now());
 }
 
-fn mutation_flag(flags: &Flags) -> String {
-    flags
-        .mutation
-        .map(|one| format!(" --mutation {one:?}"))
-        .unwrap_or_default()
+fn fault_flags(flags: &Flags) -> String {
+    let mutation = flags.mutation.map(|name| format!(" --mutation {name:?}"));
+    let plant = flags.plant.map(|name| format!(" --plant {name:?}"));
+    mutation.into_iter().chain(plant).collect()
 }

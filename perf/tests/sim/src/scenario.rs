@@ -10,16 +10,18 @@ use rand::{Rng, SeedableRng};
 
 use crate::api_server::key;
 use crate::checks::{Checks, Freshness, at_rest};
+use crate::controllers;
 use crate::determinism::{advance, now};
 use crate::faults::Fault;
 use crate::network::Host;
 use crate::operator::{Folder, NAMESPACE};
+use crate::plant::Plant;
 use crate::users::Users;
-use crate::world::{HOSTS, TICK, World};
+use crate::world::{POOLS, SHARDS_PER_POOL, TICK, World};
 
 /// Seconds within which the system must come to rest.
 const REST_SECONDS_MAX: u32 = 180;
-/// Consecutive seeds that share their start.
+/// Consecutive seeds that share their start. Each second start has several pools.
 const SEEDS_PER_START: u64 = 50;
 /// The seed chooses its story directly, so that any ten seeds in a row have all of them.
 const STORIES: u64 = 10;
@@ -63,12 +65,17 @@ impl Scenario {
         Start { seed, level }: Start,
         folder: &Path,
     ) -> Result<Self, Box<dyn Error>> {
-        let mut world = World::new(seed, folder)?;
+        let has_pools = seed % 2 == 1;
+        let mut world = World::new(seed, if has_pools { POOLS.len() } else { 1 }, folder)?;
         world
             .shards
             .iter_mut()
+            .take(SHARDS_PER_POOL)
             .for_each(|shard| shard.set_level(level));
-        let users = Users::new(world.api.clone(), level);
+        let mut users = Users::new(world.api.clone(), level);
+        if has_pools {
+            users.add_pools(seed / 2);
+        }
         let mut scenario = Self {
             world,
             users,
@@ -81,7 +88,8 @@ impl Scenario {
         Ok(scenario)
     }
 
-    pub(crate) fn play(&mut self, seed: u64) -> Outcome {
+    pub(crate) fn play(&mut self, seed: u64, plant: Option<Plant>) -> Outcome {
+        plant.into_iter().for_each(Plant::activate);
         self.world.random = SeedableRng::seed_from_u64(seed);
         crate::determinism::seed(self.world.random.random());
         let story = seed % STORIES;
@@ -256,7 +264,8 @@ impl Scenario {
         let mut lack = String::new();
         for _ in 0..REST_SECONDS_MAX {
             if self.repairs.is_empty() {
-                HOSTS
+                self.world
+                    .hosts()
                     .into_iter()
                     .try_for_each(|host| self.world.repair(host))?;
                 match at_rest(&self.world, &self.users) {
@@ -275,12 +284,14 @@ impl Scenario {
             tracing::warn!(?host, "REPAIR");
             self.world.repair(host)?;
         }
+        controllers::reconcile(&mut self.world)?;
         // A message needs one step, so this is the speed of the network.
         let steps = self.world.random.random_range(4..60);
         self.run_steps(steps)?;
-        self.world.shards[self.world.random.random_range(0..3)]
-            .disk
-            .sync();
+        let position = self.world.random.random_range(0..SHARDS_PER_POOL);
+        for pool in self.world.shards.chunks_mut(SHARDS_PER_POOL) {
+            pool[position].disk.sync();
+        }
         if now().subsec_millis() == 0 {
             self.freshness.check(&self.world, &self.users)?;
         }
@@ -292,7 +303,7 @@ impl Scenario {
             if !self.world.step()? {
                 break;
             }
-            self.checks.after_step(&self.world)?;
+            self.checks.after_step(&self.world, &self.users)?;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::ShardId;
 use api_snapshot::Level;
 use api_wire::delivery::{FromShard, Heartbeat, ToShard, from_shard};
 use futures::future::BoxFuture;
@@ -16,13 +17,18 @@ use tokio_stream::wrappers::ReceiverStream;
 
 pub(crate) use self::plane::{BAD, Plane, Served};
 use crate::network::{Endpoint, Host, Network};
+use crate::plant::Plant;
 use crate::process::{Process, spawn_on};
+use crate::world::SHARDS_PER_POOL;
 
 /// The keepalive of the stream.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 pub(crate) struct Shard {
     link: Link,
+    /// `None` while it has no pod.
+    id: Option<ShardId>,
+    pub(crate) has_had_fault: bool,
     pub(crate) disk: MemoryDisk,
     pub(crate) running: Option<(Process, Arc<Plane>)>,
 }
@@ -43,27 +49,43 @@ impl Shard {
                 number,
                 level: Level::MAX,
             },
+            id: (number < SHARDS_PER_POOL).then_some(ShardId(number as u32)),
+            has_had_fault: false,
             disk: MemoryDisk::default(),
             running: None,
         }
     }
 
+    pub(crate) fn id(&self) -> Option<ShardId> {
+        self.id
+    }
+
+    /// Deletes its pod, with the disk. The next one has this number.
+    pub(crate) fn replace_pod(&mut self, id: Option<ShardId>) {
+        (self.id, self.running, self.disk) = (id, None, MemoryDisk::default());
+    }
+
     /// Stops it, so that it starts with another release.
     pub(crate) fn set_level(&mut self, level: Level) {
+        self.has_had_fault |= self.running.is_some();
         (self.link.level, self.running) = (level, None);
     }
 
-    /// Does nothing if it runs.
+    /// Does nothing if it runs, or has no pod.
     pub(crate) fn start(&mut self) -> std::io::Result<()> {
-        if self.running.is_some() {
+        let Some(id) = self.id.filter(|_| self.running.is_none()) else {
             return Ok(());
-        }
+        };
         let (process, plane) = (
             Process::new(&format!("shard-{}", self.link.number))?,
             Arc::<Plane>::default(),
         );
         let config = ClientConfig {
-            shard: self.link.number as u32,
+            shard: if Plant::CrossIdentities.is_active() {
+                id.position()
+            } else {
+                id.0
+            },
             operators: (0..3)
                 .map(|ordinal| format!("10.0.0.{ordinal}:7000"))
                 .collect(),

@@ -3,12 +3,14 @@
 //! The namespaces `direct` and `staged` have that rollout, a Gateway `g` with a ClientPolicy, and the routes in [`ROUTES`]. Each also has
 //! an Ingress with an allowlist, and a route that a policy selects, which each edit renames.
 
+mod pools;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION};
-use api::{GatewayKey, Kind, PortKey};
+use api::{GatewayKey, Kind, PortKey, ShardId};
 use api_snapshot::{Epoch, Level};
 use operator_placement::Allocator;
 use parking_lot::Mutex;
@@ -16,7 +18,9 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use serde_json::{Value, json};
 
+pub(crate) use self::pools::{MARK, Wishes};
 use crate::api_server::{ApiServer, key};
+use crate::controllers::put_pod;
 use crate::determinism::now;
 use crate::operator::NAMESPACE;
 use crate::shard::BAD;
@@ -41,6 +45,7 @@ pub(crate) struct Users {
     /// Revisions to which a Rollback can go.
     pub(crate) revisions: Vec<(Epoch, u64)>,
     pub(crate) has_rolled_back: bool,
+    pub(crate) wishes: Wishes,
 }
 
 impl Users {
@@ -54,6 +59,7 @@ impl Users {
             level,
             revisions: Vec::new(),
             has_rolled_back: false,
+            wishes: Wishes::default(),
         };
         users.put_pool(level, &[]);
         users.put(
@@ -62,10 +68,11 @@ impl Users {
             "shardway",
             json!({"spec": {"controllerName": api::CONTROLLER_NAME}}),
         );
-        users.put(Kind::Tenant, "", "staged", json!({"spec": {"namespaces": {"matchLabels": {"kubernetes.io/metadata.name": "staged"}}, "rollout": "Staged"}}));
-        (0..3).for_each(|number| users.put_pod(number));
-        let listener =
-            json!({"name": "http", "port": 80, "protocol": "HTTP", "hostname": "*.gateways.test"});
+        users.put_tenant("staged", None);
+        for place in 0..3 {
+            put_pod(&mut users.api.lock(), place, ShardId(place as u32));
+        }
+        let listener = shared_listener();
         users.put(
             Kind::Gateway,
             NAMESPACE,
@@ -129,6 +136,9 @@ impl Users {
 
     /// One random edit.
     pub(crate) fn edit(&mut self, random: &mut SmallRng) {
+        if self.has_pools() && random.random_bool(0.5) {
+            return self.edit_pools(random);
+        }
         self.edits += 1;
         let (namespace, number) = (NAMESPACES[random.random_range(0..2)], self.edits);
         if self.unfinished.is_some() && random.random_bool(0.6) {
@@ -203,6 +213,7 @@ impl Users {
 
     /// Afterwards, only a bad version can stay held.
     pub(crate) fn finish(&mut self) {
+        self.finish_pools();
         self.finish_batch();
         NAMESPACES
             .into_iter()
@@ -310,16 +321,6 @@ impl Users {
         );
     }
 
-    fn put_pod(&self, number: u32) {
-        let name = api_pool::shard_name("pool", number);
-        let container = json!({"name": "shard", "image": "shard", "imageID": "", "ready": true, "restartCount": 0, "state": {"running": {}}});
-        let pod = json!({
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": NAMESPACE, "name": name, "labels": {"shardway.dev/pool": "pool"}},
-            "status": {"podIPs": [{"ip": format!("10.0.1.{number}")}], "conditions": [{"type": "Ready", "status": "True"}], "containerStatuses": [container]},
-        });
-        self.api.lock().put(key("pods", NAMESPACE, &name), pod);
-    }
-
     fn put(&self, kind: Kind, namespace: &str, name: &str, mut object: Value) {
         tracing::warn!(object = %kind.object(namespace, name), rule = object["spec"]["rules"][0]["name"].as_str(), "APPLY");
         let info = kind.info();
@@ -340,6 +341,10 @@ impl Users {
             .lock()
             .delete(&key(kind.info().plural, namespace, name));
     }
+}
+
+fn shared_listener() -> Value {
+    json!({"name": "http", "port": 80, "protocol": "HTTP", "hostname": "*.gateways.test"})
 }
 
 pub(crate) fn other(namespace: &str) -> &'static str {

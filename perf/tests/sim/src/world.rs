@@ -18,26 +18,28 @@ use crate::shard::Shard;
 
 /// One tick of Raft.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
-pub(crate) const HOSTS: [Host; 6] = [
-    Host::Operator(0),
-    Host::Operator(1),
-    Host::Operator(2),
-    Host::Shard(0),
-    Host::Shard(1),
-    Host::Shard(2),
-];
+pub(crate) const OPERATORS: [Host; 3] = [Host::Operator(0), Host::Operator(1), Host::Operator(2)];
+/// The names of the pools, the main one first.
+pub(crate) const POOLS: [&str; 3] = ["pool", "inner", "edge"];
+pub(crate) const SHARDS_PER_POOL: usize = 3;
+
+/// The pool of the shard at a place of [`World::shards`].
+pub(crate) fn pool_at(place: usize) -> &'static str {
+    POOLS[place / SHARDS_PER_POOL]
+}
 
 pub(crate) struct World {
     pub(crate) random: SmallRng,
     pub(crate) api: Arc<Mutex<ApiServer>>,
     pub(crate) network: Arc<Network>,
     pub(crate) operators: [Operator; 3],
-    pub(crate) shards: [Shard; 3],
+    /// The places for the shards of each pool. Those of an additional pool can be without a pod.
+    pub(crate) shards: Vec<Shard>,
     pub(crate) paused: BTreeSet<Host>,
 }
 
 impl World {
-    pub(crate) fn new(seed: u64, folder: &Path) -> io::Result<Self> {
+    pub(crate) fn new(seed: u64, pools: usize, folder: &Path) -> io::Result<Self> {
         std::fs::create_dir_all(folder)?;
         let (api, network) = (Arc::default(), Arc::default());
         Ok(Self {
@@ -50,11 +52,18 @@ impl World {
                     Arc::clone(&api),
                 )
             }),
-            shards: [0, 1, 2].map(|number| Shard::new(number, Arc::clone(&network))),
+            shards: (0..pools * SHARDS_PER_POOL)
+                .map(|place| Shard::new(place, Arc::clone(&network)))
+                .collect(),
             paused: BTreeSet::new(),
             api,
             network,
         })
+    }
+
+    pub(crate) fn hosts(&self) -> Vec<Host> {
+        let shards = (0..self.shards.len()).map(Host::Shard);
+        OPERATORS.into_iter().chain(shards).collect()
     }
 
     /// Runs each process once, in a random order. Returns whether any had work.
@@ -68,7 +77,7 @@ impl World {
                 lot => self.network.deliver(packet, lot == 4),
             }
         }
-        let (mut hosts, mut has_worked) = (HOSTS, false);
+        let (mut hosts, mut has_worked) = (self.hosts(), false);
         hosts.shuffle(&mut self.random);
         for host in hosts.into_iter().filter(|host| !self.paused.contains(host)) {
             has_worked |= match host {

@@ -76,3 +76,22 @@ fn each_mutation_is_detected_by_its_check() {
         assert!(is_detected, "{mutation:?}");
     }
 }
+
+/// Only the seeds from 50 to 99, from 150 to 199 and so on have several pools.
+#[test]
+fn each_planted_fault_is_detected_by_its_check() {
+    for (plant, check) in [
+        ("FallBack", "pools"),
+        ("CrossIdentities", "pools"),
+        ("KeepKeys", "strays"),
+        ("SkipPorts", "moves"),
+    ] {
+        let is_detected = (0..600).filter(|seed| seed / 50 % 2 == 1).any(|seed| {
+            let report = sim(&format!("--seed {seed} --plant {plant}")).stderr;
+            String::from_utf8(report)
+                .unwrap()
+                .contains(&format!("s, {check}: "))
+        });
+        assert!(is_detected, "{plant}");
+    }
+}

@@ -11,7 +11,7 @@ pub(crate) struct Options {
     /// Build with optimisation. It pays off for thousands of seeds, and has no mutations
     #[arg(long)]
     release: bool,
-    /// Flags of the simulation: --seeds N, --first N, --seed N, --log, --mutation NAME
+    /// Flags of the simulation: --seeds N, --first N, --seed N, --log, --mutation NAME, --plant NAME
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     flags: Vec<String>,
 }

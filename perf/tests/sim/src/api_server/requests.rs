@@ -220,8 +220,9 @@ impl ApiServer {
             false if is_apply => object["status"] = body["status"].clone(),
             false => merge(&mut object, body),
         }
-        self.put(key.clone(), object);
-        Ok(self.get(key).cloned().unwrap_or_default())
+        self.put(key.clone(), object.clone());
+        // The removal of the last finalizer deletes it.
+        Ok(self.get(key).cloned().unwrap_or(object))
     }
 }
 

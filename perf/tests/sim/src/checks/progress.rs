@@ -1,6 +1,6 @@
 //! The checks that changes arrive.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{GatewayKey, Kind};
@@ -8,20 +8,25 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{Fact, FactKey, GatewayEntry, RoutingSnapshot, decode, view};
 use operator_planner::committed_fact;
 
-use super::{Checked, edit_after, ensure, served_edit, slices};
+use super::{Checked, edit_after, ensure, pools, served_edit, slices};
 use crate::api_server::key;
 use crate::determinism::now;
 use crate::network::Host;
 use crate::shard::{BAD, Served};
 use crate::users::{NAMESPACES, ROUTES, Users};
-use crate::world::{HOSTS, World};
+use crate::world::{POOLS, SHARDS_PER_POOL, World};
 
 /// The operator reports a change that has waited for 10 s at its next check.
 const WINDOW: Duration = Duration::from_secs(12);
 
-/// When each shard was last unreachable, or a problem was reported.
+/// What each shard has been late with.
 #[derive(Default)]
-pub(crate) struct Freshness([Duration; 3]);
+pub(crate) struct Freshness {
+    /// When it was last unreachable, or a problem was reported.
+    troubled_at: [Duration; POOLS.len() * SHARDS_PER_POOL],
+    /// Since when it has had something of each Gateway of another pool.
+    strays: [BTreeMap<GatewayKey, Duration>; POOLS.len() * SHARDS_PER_POOL],
+}
 
 impl Freshness {
     pub(crate) fn check(&mut self, world: &World, users: &Users) -> Checked {
@@ -31,12 +36,16 @@ impl Freshness {
                 && !world.paused.contains(&Host::Operator(leader.ordinal))
                 && !world.api.lock().stale.contains(&leader.ordinal)
         });
-        for (number, troubled_at) in self.0.iter_mut().enumerate() {
+        let state = leader.as_ref().map(|leader| leader.state.snapshot_copy());
+        for (number, troubled_at) in self.troubled_at[..world.shards.len()]
+            .iter_mut()
+            .enumerate()
+        {
             let is_reachable = !world.paused.contains(&Host::Shard(number))
                 && leader.as_ref().is_some_and(|leader| {
                     !world
                         .network
-                        .is_cut(Host::Shard(number), HOSTS[leader.ordinal])
+                        .is_cut(Host::Shard(number), Host::Operator(leader.ordinal))
                 });
             let Some((_, plane)) = world.shards[number]
                 .running
@@ -46,6 +55,17 @@ impl Freshness {
                 *troubled_at = now();
                 continue;
             };
+            let known = std::mem::take(&mut self.strays[number]);
+            for (gateway, what) in state
+                .iter()
+                .flat_map(|state| pools::strays(number, world, state))
+            {
+                let since = known.get(&gateway).copied().unwrap_or_else(now);
+                ensure(now() <= since.max(*troubled_at) + WINDOW, || {
+                    format!("strays: shard {number} keeps {what} of {gateway}")
+                })?;
+                self.strays[number].insert(gateway, since);
+            }
             if let Some(due) = now().checked_sub(WINDOW).filter(|due| due > troubled_at) {
                 let is_direct = |namespace: &str, route: &str| {
                     namespace == "direct" && ROUTES[..3].contains(&route) && !users.has_rolled_back
@@ -115,8 +135,17 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
     let hosts = api
         .all("ingresses")
         .filter(|_| state.level() >= api_snapshot::Level::POLICIES);
+    // A refused Gateway is served only if it was served before.
+    let gateways: Vec<GatewayKey> = api
+        .all("gateways")
+        .map(|((_, namespace, name), _)| GatewayKey::new(namespace, name))
+        .filter(|gateway| {
+            state.gateway(gateway).is_some()
+                || users.wishes.pool(gateway, &api, users.level).is_some()
+        })
+        .collect();
     ensure(
-        state.gateways().count() == api.all("gateways").count() + hosts.count(),
+        state.gateways().count() == gateways.len() + hosts.count(),
         || "the Gateways differ".into(),
     )?;
     // A canary that crashes also fails a good version.
@@ -130,10 +159,8 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
         )
     };
     let slices = slices(&api);
-    for gateway in api
-        .all("gateways")
-        .map(|((_, namespace, name), _)| GatewayKey::new(namespace, name))
-    {
+    pools::at_rest(world, users, &state, &api, &slices)?;
+    for gateway in gateways {
         let chain = state
             .gateway(&gateway)
             .filter(|chain| chain.pending().is_empty())

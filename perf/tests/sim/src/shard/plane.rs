@@ -1,6 +1,6 @@
 //! A data plane that keeps what it is given. Each rule gets ten requests a second.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{
@@ -18,6 +18,7 @@ use shard_proxy_subscribe::PrepareFailure;
 use shard_proxy_table::SubTable;
 
 use crate::determinism::now;
+use crate::plant::Plant;
 
 /// All requests of a rule fail whose name ends with this.
 pub(crate) const BAD: &str = "-bad";
@@ -30,12 +31,34 @@ pub(crate) struct Served {
     /// Each with its target ports.
     pub(crate) tables: BTreeMap<GatewayKey, (SubTable<()>, Vec<u16>)>,
     pub(crate) backends: BTreeMap<BackendKey, Backend>,
-    /// Whether a table has changed since the checks have looked.
+    /// The certificates and secrets, each with the Gateway that uses it.
+    keys: BTreeSet<(GatewayKey, &'static str)>,
+    /// Whether a table or a key has changed since the checks have looked.
     pub(crate) has_changed: bool,
     stages: BTreeMap<GatewayKey, (Revision, Duration)>,
 }
 
 impl Served {
+    /// Each table and key, with its Gateway.
+    pub(crate) fn holdings(&self) -> impl Iterator<Item = (GatewayKey, &'static str)> {
+        let tables = self
+            .tables
+            .keys()
+            .map(|gateway| (gateway.clone(), "the table"));
+        self.keys.iter().cloned().chain(tables)
+    }
+
+    /// Only the Gateway `g` of a namespace uses its keys, and it has one of each kind.
+    fn set_key(&mut self, namespace: &str, kind: &'static str, is_held: bool) {
+        let key = (GatewayKey::new(namespace, "g"), kind);
+        if is_held {
+            self.keys.insert(key);
+        } else if !Plant::KeepKeys.is_active() {
+            self.keys.remove(&key);
+        }
+        self.has_changed = true;
+    }
+
     pub(crate) fn owner_of(&self, port: u16) -> Option<&GatewayKey> {
         self.tables
             .iter()
@@ -95,13 +118,28 @@ impl shard_proxy_subscribe::Plane for Plane {
         self.0.lock().backends.remove(key);
     }
 
-    fn change_certificates(&self, _: Vec<(CertificateKey, Option<Certificate>)>) -> Vec<String> {
+    fn change_certificates(
+        &self,
+        changes: Vec<(CertificateKey, Option<Certificate>)>,
+    ) -> Vec<String> {
+        let mut served = self.0.lock();
+        for (key, certificate) in changes {
+            served.set_key(&key.namespace, "the private key", certificate.is_some());
+        }
         Vec::new()
     }
 
     fn change_authorities(&self, _: Vec<(TrustBundleKey, Option<TrustBundle>)>) {}
 
     fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        let secret = match key {
+            FactKey::PolicyData(data) => Some((data.object.namespace.as_str(), "the passwords")),
+            FactKey::GatewaySecret(gateway) => Some((gateway.namespace.as_str(), "the secret")),
+            _ => None,
+        };
+        if let Some((namespace, kind)) = secret {
+            self.0.lock().set_key(namespace, kind, fact.is_some());
+        }
         let FactKey::Stage(gateway) = key else { return };
         let stages = &mut self.0.lock().stages;
         let known = stages.remove(gateway);
@@ -129,7 +167,10 @@ impl shard_proxy_subscribe::Plane for Plane {
 
     async fn activate(&self, prepared: Vec<Self::Prepared>) {
         let mut served = self.0.lock();
-        for (table, ports) in prepared {
+        for (table, mut ports) in prepared {
+            if Plant::SkipPorts.is_active() && !served.tables.contains_key(table.gateway()) {
+                ports.clear();
+            }
             tracing::info!(gateway = %table.gateway(), revision = %table.revision(), rules = ?Vec::from_iter(table.rules().filter_map(|rule| rule.name())), ?ports, "activated");
             // As with real sockets, a port has one owner.
             served
@@ -144,7 +185,10 @@ impl shard_proxy_subscribe::Plane for Plane {
     }
 
     async fn remove(&self, gateway: &GatewayKey) {
-        self.0.lock().tables.remove(gateway);
+        tracing::info!(%gateway, "removed");
+        let mut served = self.0.lock();
+        served.tables.remove(gateway);
+        served.has_changed = true;
     }
 
     async fn leave(&self, gateway: &GatewayKey) {
@@ -158,7 +202,7 @@ impl shard_proxy_subscribe::Plane for Plane {
     fn usage(&self) -> ShardUsage {
         let served = self.0.lock();
         // The largest port first, so that the set grows once.
-        let ports = std::collections::BTreeSet::from_iter(
+        let ports = BTreeSet::from_iter(
             served
                 .tables
                 .values()
