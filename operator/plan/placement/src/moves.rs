@@ -59,6 +59,9 @@ pub struct Moves {
     /// Gateways that leave the queue first, the busiest one last.
     busiest: Vec<GatewayKey>,
     in_progress: BTreeMap<GatewayKey, Move>,
+    /// The last report about each queued Gateway. A new leader can get it before it continues the
+    /// move, and it is not repeated.
+    early_reports: BTreeMap<GatewayKey, BTreeSet<ShardId>>,
     /// Reports about placements before this revision are ignored.
     restarted_at: Revision,
 }
@@ -98,6 +101,7 @@ impl Moves {
             queue: Queue::default(),
             busiest: Vec::new(),
             in_progress: BTreeMap::new(),
+            early_reports: BTreeMap::new(),
             restarted_at: Revision(0),
         }
     }
@@ -155,6 +159,8 @@ impl Moves {
         self.queue.extend(allocator, allocator.misplaced());
         self.in_progress
             .retain(|gateway, _| self.queue.contains(gateway));
+        self.early_reports
+            .retain(|gateway, _| self.queue.contains(gateway));
     }
 
     /// Continues the moves of the committed state, which the allocator restored at this revision. Discards earlier reports.
@@ -173,6 +179,7 @@ impl Moves {
     pub fn clear(&mut self) {
         self.queue = Queue::default();
         self.in_progress.clear();
+        self.early_reports.clear();
     }
 
     /// Steps were committed at this revision.
@@ -192,11 +199,16 @@ impl Moves {
         placed: Revision,
         serving: impl IntoIterator<Item = ShardId>,
     ) {
-        // A report about an earlier placement is out of date: a shard may have left and joined since.
-        if let Some(current) = self.in_progress.get_mut(gateway)
-            && current.committed_at.is_some_and(|at| at <= placed)
-        {
-            current.serving = serving.into_iter().collect();
+        match self.in_progress.get_mut(gateway) {
+            // A report about an earlier placement is out of date: a shard may have left and joined since.
+            Some(current) if current.committed_at.is_some_and(|at| at <= placed) => {
+                current.serving = serving.into_iter().collect();
+            }
+            None if self.restarted_at <= placed && self.queue.contains(gateway) => {
+                let serving = serving.into_iter().collect();
+                self.early_reports.insert(gateway.clone(), serving);
+            }
+            Some(_) | None => {}
         }
     }
 
@@ -257,6 +269,7 @@ impl Moves {
             && let Some(gateway) = self.next_queued(&joining)
         {
             let before = allocator.placement(&gateway);
+            let early_report = self.early_reports.remove(&gateway);
             let current = self.in_progress.entry(gateway.clone());
             let current = current.or_insert_with(|| Move {
                 postponed_seconds: 0,
@@ -277,6 +290,9 @@ impl Moves {
                 planned.placement
             };
             let has_changed = before.as_ref() != Some(&placement) || !planned.bindings.is_empty();
+            if !has_changed && let Some(serving) = early_report {
+                current.serving = serving;
+            }
             if !placement.joining.is_empty() {
                 *joining
                     .entry(allocator.pool_of(&gateway).unwrap_or_default())

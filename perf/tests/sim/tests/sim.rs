@@ -95,3 +95,8 @@ fn each_planted_fault_is_detected_by_its_check() {
         assert!(is_detected, "{plant}");
     }
 }
+
+#[test]
+fn a_new_leader_ends_a_move_whose_shards_have_reported_before_it_continues() {
+    assert!(sim("--seed 53").status.success());
+}
