@@ -73,7 +73,8 @@ pub struct Translation {
     classes: BTreeMap<String, ClassStatus>,
     /// The values of the large maps are boxed, because a tree that is filled in order stays half empty.
     gateways: BTreeMap<GatewayKey, Box<TranslatedGateway>>,
-    /// From [`Translation::restore_served`] to the end of the next update: what the shards serve.
+    /// What the shards serve, from [`Translation::restore_served`] until all Gateways are translated
+    /// by [`Translation::update_without_entries`]. Updates of a few objects can come first.
     committed_gateways: Option<BTreeMap<GatewayKey, crate::ServedAs>>,
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
@@ -259,9 +260,11 @@ impl Translation {
     /// As [`Translation::update`], but [`Changes::gateways`] is empty. The decoded rules of all routes would need more memory than all
     /// other results.
     pub fn update_without_entries(&mut self, view: &Index, dirty: Dirty) -> Changes {
+        let changes = self.translate(view, dirty, true);
+        self.committed_gateways = None;
         Changes {
             gateways: BTreeMap::new(),
-            ..self.translate(view, dirty, true)
+            ..changes
         }
     }
 
@@ -330,7 +333,6 @@ impl Translation {
         for key in &dirty.trust_bundles {
             self.trust_bundles.refresh(key);
         }
-        self.committed_gateways = None;
         let policy_data = self.finish_policy_data(view, &parsed);
         self.finish_sizes(view, &policy_data, &update);
         Changes {

@@ -100,3 +100,8 @@ fn each_planted_fault_is_detected_by_its_check() {
 fn a_new_leader_ends_a_move_whose_shards_have_reported_before_it_continues() {
     assert!(sim("--seed 53").status.success());
 }
+
+#[test]
+fn a_refused_gateway_stays_served_by_a_new_leader_that_holds_objects() {
+    assert!(sim("--seed 67").status.success());
+}
