@@ -105,3 +105,8 @@ fn a_new_leader_ends_a_move_whose_shards_have_reported_before_it_continues() {
 fn a_refused_gateway_stays_served_by_a_new_leader_that_holds_objects() {
     assert!(sim("--seed 67").status.success());
 }
+
+#[test]
+fn the_gateways_of_a_class_follow_it_to_another_pool() {
+    assert!(sim("--seed 72").status.success());
+}
