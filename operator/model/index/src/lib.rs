@@ -133,12 +133,10 @@ impl Index {
         Self::default()
     }
 
-    /// An empty index of an installation with this main pool; `None` without a cluster.
-    pub fn with_main_pool(main_pool: Option<PoolKey>) -> Self {
-        Self {
-            main_pool,
-            ..Self::default()
-        }
+    /// Names the main pool of an installation in a cluster.
+    #[must_use]
+    pub fn with_main_pool(self, main_pool: Option<PoolKey>) -> Self {
+        Self { main_pool, ..self }
     }
 
     /// The Rollbacks. Translate does not read them.

@@ -49,7 +49,7 @@ impl Versions {
     /// It has no objects.
     pub fn new(settings: operator_translate::Settings) -> Self {
         Self {
-            index: Index::with_main_pool(settings.pool.clone()),
+            index: Index::new().with_main_pool(settings.pool.clone()),
             ingresses: Served::default(),
             translation: Translation::with(settings),
             is_translated: false,
@@ -96,7 +96,9 @@ impl Versions {
         settings: operator_ingress::Settings,
         parallel: operator_ingress::Parallel,
     ) {
-        (self.ingresses, self.index) = Served::with_empty_index(settings);
+        let (ingresses, index) = Served::with_empty_index(settings);
+        self.index = index.with_main_pool(self.translation.settings().pool.clone());
+        self.ingresses = ingresses;
         self.ingresses.set_parallel(parallel);
     }
 
@@ -269,5 +271,36 @@ impl Versions {
     /// Number of objects whose last valid version is not stored, because those of their namespace are too large.
     pub fn omitted_specs(&self) -> usize {
         self.specs.omitted()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api::PoolKey;
+    use operator_objects::spec::{Meta, ShardPool};
+
+    use super::*;
+
+    #[test]
+    fn only_the_main_pool_sets_the_headers_for_authorizers_also_with_ingresses() {
+        let mut versions = Versions::new(operator_translate::Settings {
+            pool: Some(PoolKey::new("system", "default")),
+            ..Default::default()
+        });
+        versions.serve_ingresses(operator_ingress::Settings::default(), |_, _| {});
+        for (name, is_set) in [("internal", false), ("default", true)] {
+            let pool = ShardPool {
+                meta: Meta {
+                    namespace: "system".into(),
+                    name: name.into(),
+                    ..Meta::default()
+                },
+                spec: serde_json::json!({"externalAuthHeaders": "Listed"}),
+                is_terminating: false,
+            };
+            versions.load(vec![Event::Apply(Object::ShardPool(pool))]);
+            let headers = versions.index().external_auth_headers_of_pool();
+            assert_eq!(headers.is_some(), is_set, "{name}");
+        }
     }
 }
