@@ -15,6 +15,26 @@ pub(crate) fn class() -> (String, String) {
     (CLASS_FILE.to_owned(), class)
 }
 
+/// The class of a pool, and the name of an additional one. Pool 0 is the main one.
+fn class_name(pool: usize) -> String {
+    match pool {
+        0 => "shardway".to_owned(),
+        _ => format!("pool-{pool}"),
+    }
+}
+
+/// An additional ShardPool and its GatewayClass.
+fn additional_pool(pool: usize, shards: usize) -> String {
+    let (name, namespace) = (class_name(pool), "shardway-system");
+    let reference =
+        format!("{{group: shardway.dev, kind: ShardPool, namespace: {namespace}, name: {name}}}");
+    let class =
+        format!("{{controllerName: shardway.dev/gateway-controller, parametersRef: {reference}}}");
+    let spec = format!("{{shards: {shards}, shardsPerGateway: {}}}", shards.min(2));
+    object(SHARDWAY_API_VERSION, "ShardPool", namespace, &name, &spec)
+        + &object(GATEWAY_API_VERSION, "GatewayClass", "", &name, &class)
+}
+
 /// API version of Tenants and ShardPools.
 pub(crate) const SHARDWAY_API_VERSION: &str = "shardway.dev/v1alpha1";
 
@@ -53,8 +73,13 @@ pub(crate) const GATEWAY_PORT: u16 = 8080;
 
 /// A Gateway that serves HTTP on one port.
 pub(crate) fn gateway(namespace: &str, name: &str) -> String {
+    gateway_in_pool(namespace, name, 0)
+}
+
+fn gateway_in_pool(namespace: &str, name: &str, pool: usize) -> String {
+    let class = class_name(pool);
     let listener = format!("{{name: http, port: {GATEWAY_PORT}, protocol: HTTP}}");
-    let spec = format!("{{gatewayClassName: shardway, listeners: [{listener}]}}");
+    let spec = format!("{{gatewayClassName: {class}, listeners: [{listener}]}}");
     object(GATEWAY_API_VERSION, "Gateway", namespace, name, &spec)
 }
 
@@ -203,6 +228,19 @@ impl Workload {
 
     /// One file for each tenant, and the GatewayClass.
     pub(crate) fn files(self, endpoint: &str) -> Vec<(String, String)> {
+        self.files_for_pools(endpoint, 1, 0)
+    }
+
+    /// As [`Workload::files`], with the tenants spread evenly over pools. The file of the class also
+    /// has the additional pools, with `shards` each.
+    pub(crate) fn files_for_pools(
+        self,
+        endpoint: &str,
+        pools: usize,
+        shards: usize,
+    ) -> Vec<(String, String)> {
+        let (class_file, mut classes) = class();
+        classes.extend((1..pools).map(|pool| additional_pool(pool, shards)));
         let mut texts: Vec<String> = (0..self.tenants)
             .map(namespace)
             .map(|name| {
@@ -212,7 +250,8 @@ impl Workload {
             .collect();
         for number in 0..self.gateways {
             let tenant = number % self.tenants;
-            texts[tenant] += &gateway(&namespace(tenant), &format!("g{number}"));
+            texts[tenant] +=
+                &gateway_in_pool(&namespace(tenant), &format!("g{number}"), tenant % pools);
         }
         for number in 0..self.routes {
             let of = number % self.gateways;
@@ -227,7 +266,7 @@ impl Workload {
         let files = texts.into_iter().enumerate();
         files
             .map(|(tenant, text)| (format!("{}.yaml", namespace(tenant)), text))
-            .chain([class()])
+            .chain([(class_file, classes)])
             .collect()
     }
 

@@ -9,7 +9,7 @@ use perf_load::commands::{ABOUT_ALL, ABOUT_SOME, time};
 use crate::http::Client;
 use crate::manifests::{CLASS_FILE, ONE_RULE, Workload, gateway, namespace, route, service};
 use crate::series::Series;
-use crate::system::{Expected, Size, System};
+use crate::system::{Expected, Settings, Size, System};
 use crate::{backend, http, proc};
 
 /// Time after the deletion of everything until the memory of shards is read.
@@ -23,6 +23,9 @@ pub(crate) struct Options {
     /// Shards; two of them serve each Gateway
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=50))]
     shards: u8,
+    /// Pools; each gets the same part of the shards and of the tenants
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=25))]
+    pools: u8,
     /// Changes of each kind that are measured
     #[arg(long, default_value_t = 100)]
     samples: usize,
@@ -57,6 +60,12 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
         !options.cluster,
         "run `cargo xtask bench scale --cluster`, which starts another program"
     );
+    let (shards, pools) = (usize::from(options.shards), usize::from(options.pools));
+    ensure!(
+        pools == 1 || shards.is_multiple_of(pools) && shards >= 2 * pools,
+        "--shards must be a multiple of --pools, and at least {}",
+        2 * pools
+    );
     let Workload {
         gateways,
         routes,
@@ -64,20 +73,25 @@ pub(crate) fn scale(options: Options) -> anyhow::Result<()> {
     } = options.workload;
     let began = Instant::now();
     println!(
-        "`cargo xtask bench scale`: {gateways} Gateways, {routes} HTTPRoutes with 3 rules each, {tenants} tenants, {} shards, 2 for each Gateway, {} processors\n",
-        options.shards,
+        "`cargo xtask bench scale`: {gateways} Gateways, {routes} HTTPRoutes with 3 rules each, {tenants} tenants, {shards} shards in {pools} pool(s), 2 for each Gateway, {} processors\n",
         std::thread::available_parallelism()?
     );
     println!("| step | figure | limit; goal |\n|---|---|---|");
     let endpoint = backend::start(2, || {})?;
-    let files = options.workload.files(&endpoint);
+    let files = options
+        .workload
+        .files_for_pools(&endpoint, pools, shards / pools);
     let start = |operators| {
         let size = Size {
             operators,
-            shards: usize::from(options.shards),
+            shards,
             cpu: None,
         };
-        System::start(&files, size)
+        let settings = Settings {
+            additional_pools: pools - 1,
+            ..Settings::default()
+        };
+        System::start_with(&files, size, settings)
     };
     if options.only != Some(Part::Leader) {
         let began = Instant::now();
@@ -101,6 +115,11 @@ fn one_replica(system: &mut System, options: Options, start: Instant) -> anyhow:
     row(
         "cold start until all statuses are written",
         &seconds(start.elapsed()),
+        "",
+    );
+    row(
+        "CPU of the operator until then",
+        &format!("{:.2} s", system.operator_cpu().as_secs_f64()),
         "",
     );
     memory(system);

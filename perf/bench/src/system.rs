@@ -22,6 +22,9 @@ pub(crate) use reports::{Binding, Expected};
 /// The variable with the workers of a shard.
 const WORKERS: &str = "SHARDWAY_WORKERS";
 
+/// Pool N has the shards from this number times N.
+const SHARD_NUMBERS_PER_POOL: usize = 1000;
+
 /// Systems that this process has started. Each takes the next block of addresses, so that they can run at the same time.
 static STARTED: AtomicU32 = AtomicU32::new(0);
 
@@ -43,6 +46,8 @@ pub(crate) struct Settings {
     pub(crate) shard_flags: Vec<String>,
     /// Whether all shards serve each Gateway, instead of two.
     pub(crate) uses_all_shards: bool,
+    /// The pools beside the main one, which the manifests must have. All get the same part of the shards.
+    pub(crate) additional_pools: usize,
     pub(crate) logs_access: bool,
     /// The address that the only Gateway requests, instead of one on loopback.
     pub(crate) gateway_address: Option<Ipv4Addr>,
@@ -189,7 +194,7 @@ impl System {
             .arg(format!("--source=dir:{}", self.path("manifests").display()))
             .arg(format!("--data={}", data.display()))
             .arg(format!("--stream=127.0.0.1:{}", self.ports[ordinal].0))
-            .arg(format!("--shards={}", self.size.shards))
+            .arg(format!("--shards={}", self.shards_per_pool()))
             .arg(format!(
                 "--shards-per-gateway={}",
                 self.shards_per_gateway()
@@ -218,7 +223,7 @@ impl System {
             .collect();
         let mut command = self.program("shard-proxy", self.settings.shard.as_deref())?;
         command
-            .arg(format!("--id={shard}"))
+            .arg(format!("--id={}", self.shard_number(shard)))
             .arg(format!("--operator={}", operators.join(",")))
             .arg(format!("--data={}", self.data().display()))
             .arg(format!("--target-address={}", self.shard_ip(shard)))
@@ -282,10 +287,24 @@ impl System {
         format!("{}.200.{}", self.block, shard + 1)
     }
 
+    fn shards_per_pool(&self) -> usize {
+        self.size.shards / (1 + self.settings.additional_pools)
+    }
+
+    /// The number that the product uses for the shard at a place among all shards.
+    fn shard_number(&self, place: usize) -> usize {
+        place / self.shards_per_pool() * SHARD_NUMBERS_PER_POOL + place % self.shards_per_pool()
+    }
+
+    /// The inverse of [`System::shard_number`].
+    fn shard_place(&self, number: usize) -> usize {
+        number / SHARD_NUMBERS_PER_POOL * self.shards_per_pool() + number % SHARD_NUMBERS_PER_POOL
+    }
+
     pub(crate) fn shards_per_gateway(&self) -> usize {
         match self.settings.uses_all_shards {
-            true => self.size.shards,
-            false => self.size.shards.min(2),
+            true => self.shards_per_pool(),
+            false => self.shards_per_pool().min(2),
         }
     }
 

@@ -95,6 +95,7 @@ impl System {
     }
 
     fn shard_page(&self, shard: usize, path: &str) -> anyhow::Result<String> {
+        let shard = self.shard_number(shard);
         let address = fs::read_to_string(self.data().join(format!("shard-{shard}/admin.addr")))?;
         http::get(address.parse()?, path)
     }
@@ -193,7 +194,7 @@ impl System {
         let shards = shards.filter_map(Value::as_u64).map(|shard| {
             format!(
                 "{}:{}",
-                self.shard_ip(shard as usize),
+                self.shard_ip(self.shard_place(shard as usize)),
                 binding["targetPort"]
             )
             .parse()
