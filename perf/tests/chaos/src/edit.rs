@@ -7,12 +7,12 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 
-use crate::process::{FIRST_POOL_SIZE, POOL_SIZES};
+use crate::process::{FIRST_POOL_SIZE, POOL_SIZES, Pool};
 
 /// More tenants would need more requests.
 const TENANTS_MAX: usize = 4;
 
-/// A namespace with a Gateway, both routes and a backend. A number is never used again.
+/// A namespace with a Gateway and its key, both routes and a backend. A number is never used again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Tenant(pub(crate) u32);
 
@@ -20,6 +20,15 @@ impl Tenant {
     /// It has no edits during the faults. A rollout would reveal a missing shard, and so hide a
     /// status that notices nothing by itself.
     pub(crate) const QUIET: Self = Self(0);
+
+    /// The pool in which its Gateway is created.
+    pub(crate) fn first_pool(self) -> Pool {
+        if self.0 % 3 == 2 {
+            Pool::Internal
+        } else {
+            Pool::Main
+        }
+    }
 
     /// The inverse of `to_string`.
     pub(crate) fn parse(name: &str) -> Option<Self> {
@@ -67,6 +76,8 @@ pub(crate) enum Edit {
     Restrict(Tenant),
     /// Deletes that policy.
     Lift(Tenant),
+    /// Gives the Gateway the class of this pool.
+    Move(Tenant, Pool),
     Scale(u8),
     /// Moves all Gateways away from one shard, or ends that.
     Drain(Option<u8>),
@@ -74,13 +85,14 @@ pub(crate) enum Edit {
 }
 
 impl Edit {
-    /// `None` for an edit of the pool.
+    /// `None` for an edit of the main pool.
     pub(crate) fn tenant(self) -> Option<Tenant> {
         match self {
             Self::Join(tenant)
             | Self::Leave(tenant)
             | Self::Version(tenant, ..)
             | Self::Restrict(tenant)
+            | Self::Move(tenant, _)
             | Self::Lift(tenant) => Some(tenant),
             Self::Scale(_) | Self::Drain(_) | Self::Rebalance => None,
         }
@@ -101,6 +113,7 @@ pub(crate) struct Desired {
 pub(crate) struct TenantSpec {
     pub(crate) versions: BTreeMap<Route, u64>,
     pub(crate) is_restricted: bool,
+    pub(crate) pool: Pool,
 }
 
 impl Desired {
@@ -121,6 +134,7 @@ impl Desired {
                 let spec = TenantSpec {
                     versions: Route::ALL.map(|route| (route, 1)).into(),
                     is_restricted: false,
+                    pool: tenant.first_pool(),
                 };
                 self.tenants.insert(tenant, spec);
                 self.joined += 1;
@@ -131,6 +145,7 @@ impl Desired {
             }
             Edit::Restrict(tenant) => self.spec(tenant).is_restricted = true,
             Edit::Lift(tenant) => self.spec(tenant).is_restricted = false,
+            Edit::Move(tenant, pool) => self.spec(tenant).pool = pool,
             Edit::Scale(size) => self.pool_size = size,
             Edit::Drain(shard) => self.drained = shard,
             Edit::Rebalance => {}
@@ -148,7 +163,8 @@ impl Desired {
             return Edit::Join(newcomer);
         };
         match random.random_range(0..100) {
-            0..45 => self.next_version(tenant, Route::App),
+            0..40 => self.next_version(tenant, Route::App),
+            40..45 => Edit::Move(tenant, spec.pool.other()),
             45..60 => self.next_version(tenant, Route::Admin),
             60..72 if spec.is_restricted => Edit::Lift(tenant),
             60..80 => Edit::Restrict(tenant),

@@ -28,6 +28,8 @@ pub(crate) enum Event {
     /// Its time is the moment at which the load balancer read the EndpointSlice.
     Request(Request),
     Container(Process, Container),
+    /// The private key of a tenant was found on the disk of a shard for the first time.
+    Key(Process, Tenant),
     /// The harness itself got no CPU for this time, which has just ended.
     Stall(Duration),
     /// A remark for the reader of the timeline.
@@ -95,7 +97,7 @@ impl Event {
     pub(crate) fn tenant(&self) -> Option<Tenant> {
         match self {
             Self::Edit(edit) => edit.tenant(),
-            Self::Status(tenant, _) => Some(*tenant),
+            Self::Status(tenant, _) | Self::Key(_, tenant) => Some(*tenant),
             Self::Request(request) => Some(request.tenant),
             Self::FaultBegan(..)
             | Self::FaultEnded(_)

@@ -130,14 +130,14 @@ mod tests {
 
     #[test]
     fn twenty_seeds_have_each_fault_target_and_edit() {
-        assert_eq!(variety(0..20), [8, 4, 8]);
+        assert_eq!(variety(0..20), [8, 4, 9]);
     }
 
     #[test]
     fn the_seed_of_ci_has_most_faults_and_each_edit() {
         let is_varied = |seed: &u64| {
             let [faults, targets, edits] = variety(*seed..seed + 1);
-            faults >= 7 && targets >= 3 && edits == 8
+            faults >= 7 && targets >= 3 && edits == 9
         };
         let better = || {
             (0..)

@@ -10,6 +10,8 @@ pub(crate) enum Plant {
     LostRestriction,
     /// The load balancer sends the requests of one tenant to the ports of another one
     CrossedPorts,
+    /// The Gateway of the second pool goes to the main pool, although no user has asked for that
+    WrongPool,
     /// The workers of one shard stop. Its container never restarts, and the operators lose the API
     /// server, so the statuses and the EndpointSlices stay as they are
     StuckWorker,

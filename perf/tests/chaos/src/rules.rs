@@ -5,6 +5,7 @@ mod coverage;
 mod freshness;
 mod honesty;
 mod isolation;
+mod pools;
 mod restrictions;
 #[cfg(test)]
 mod tests;
@@ -24,6 +25,7 @@ pub(crate) enum Rule {
     Freshness,
     Restrictions,
     Isolation,
+    Pools,
     Honesty,
     Convergence,
     Coverage,
@@ -40,10 +42,11 @@ pub(crate) struct Violation {
 
 impl Rule {
     /// The rules that later events cannot satisfy again, so a run can end at their violation.
-    pub(crate) const AT_ANY_TIME: [Self; 4] = [
+    pub(crate) const AT_ANY_TIME: [Self; 5] = [
         Self::Freshness,
         Self::Restrictions,
         Self::Isolation,
+        Self::Pools,
         Self::Honesty,
     ];
     /// The rules for a complete history.
@@ -54,6 +57,7 @@ impl Rule {
             Self::Freshness => freshness::check(history),
             Self::Restrictions => restrictions::check(history),
             Self::Isolation => isolation::check(history),
+            Self::Pools => pools::check(history),
             Self::Honesty => honesty::check(history, settings.slack),
             Self::Convergence => convergence::check(history),
             Self::Coverage => coverage::check(history, settings.length),

@@ -53,6 +53,7 @@ fn line(at: Duration, event: &Event) -> String {
         Event::Status(tenant, status) => ("status", format!("{tenant} {}", of_status(status))),
         Event::Request(request) => ("request", of_request(at, request)),
         Event::Container(process, state) => ("kubelet", format!("{process}: {state:?}")),
+        Event::Key(shard, tenant) => ("disk", format!("{shard} has the key of {tenant}")),
         Event::Stall(time) => ("run", format!("the harness stood still for {time:.1?}")),
         Event::Note(text) => ("note", text.clone()),
     };

@@ -4,7 +4,7 @@
 //!   users --objects--> API server <----> operators (x3) <----> etcd
 //!                       |      ^               ^
 //!                  observer  kubelet --------> v
-//!                       |                    shards (x2 to 4) ---> backends
+//!                       |                    shards (x4 to 6) ---> backends
 //!                       +--> clients ----------^
 //! ```
 //! Each process has a [`host`] of its own. All packets between hosts pass the [`network`].
@@ -15,6 +15,7 @@ mod clock;
 mod disk;
 mod faults;
 mod host;
+mod keys;
 mod kubelet;
 mod network;
 mod objects;
@@ -34,17 +35,18 @@ use perf_e2e::store::Store;
 
 use self::clients::Clients;
 use self::faults::Faults;
+use self::keys::Keys;
 use self::kubelet::Kubelet;
 use self::network::Network;
 use self::observer::Observer;
 use self::programs::Programs;
 use self::recorder::Recorder;
 pub(crate) use self::threads::hold_thread;
-use crate::edit::Edit;
+use crate::edit::{Edit, Tenant};
 use crate::fault::{Fault, Target};
 use crate::history::{Event, History};
 use crate::plant::Plant;
-use crate::process::{OPERATORS, Process};
+use crate::process::{OPERATORS, Pool, Process};
 use crate::settings::Settings;
 
 /// The time between two rounds of the kubelet, the observer and the clients.
@@ -60,6 +62,7 @@ pub(crate) struct World {
     kubelet: Kubelet,
     faults: Faults,
     observer: Observer,
+    keys: Keys,
     clients: Clients,
     recorder: Recorder,
     history: History,
@@ -67,7 +70,7 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Creates the hosts and an empty pool. The processes start in [`World::advance`].
+    /// Creates the hosts and the empty pools. The processes start in [`World::advance`].
     pub(crate) fn new(settings: Settings, folder: &Path) -> anyhow::Result<Self> {
         let recorder = Recorder::start();
         let network = Network::start()?;
@@ -82,6 +85,7 @@ impl World {
             kubelet: Kubelet::new(programs, &network, Arc::clone(&store), recorder.clone())?,
             faults: Faults::new(network, recorder.clone()),
             observer: Observer::default(),
+            keys: Keys::default(),
             clients: Clients::new(Arc::clone(&store), recorder.clone()),
             leader: Process::Operator(0),
             history: History::default(),
@@ -169,6 +173,18 @@ impl World {
                 self.clients.cross_ports();
                 Ok(())
             }
+            Plant::WrongPool => {
+                objects::write(
+                    &mut self.store.lock(),
+                    Edit::Move(Tenant(2), Pool::Main),
+                    None,
+                );
+                // Otherwise, the run could converge before the move begins.
+                while self.pool_of_endpoints(Tenant(2)) != Some(Pool::Main) {
+                    self.advance()?;
+                }
+                Ok(())
+            }
             Plant::StuckWorker => {
                 let shard = self.clients.shard_of_quiet_tenant()?;
                 self.faults.plant_stuck_workers(shard, &mut self.kubelet)
@@ -183,12 +199,22 @@ impl World {
 
     /// The history so far. It has each status that precedes one of its requests.
     pub(crate) fn history(&mut self) -> &History {
+        for (shard, tenant) in self.keys.find_new(&self.kubelet) {
+            self.record(Event::Key(shard, tenant));
+        }
         let events = self.recorder.take();
         self.observe();
         for (at, event) in events {
             self.history.add(at, event);
         }
         &self.history
+    }
+
+    fn pool_of_endpoints(&self, tenant: Tenant) -> Option<Pool> {
+        observer::endpoints(&self.store.lock(), tenant)
+            .first()?
+            .0
+            .pool()
     }
 
     fn observe(&mut self) {

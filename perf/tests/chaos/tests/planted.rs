@@ -77,6 +77,11 @@ fn crossed_ports_are_found() {
 }
 
 #[test]
+fn a_key_in_the_wrong_pool_is_found() {
+    check(0, Some("wrong-pool"), ["Pools", "has the key of tenant-2"]);
+}
+
+#[test]
 fn a_stuck_worker_that_no_status_reports_is_found() {
     check(
         0,

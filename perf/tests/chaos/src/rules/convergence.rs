@@ -1,11 +1,11 @@
 //! After the faults, the system reaches the state that the objects ask for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Finding;
 use crate::edit::{Route, Tenant, TenantSpec};
 use crate::history::{Container, Event, History, Outcome, Status};
-use crate::process::{Process, SHARDS_PER_GATEWAY};
+use crate::process::{Pool, Process, SHARDS_PER_GATEWAY};
 
 pub(super) fn check(history: &History) -> Option<Finding> {
     let (tenant, text) = unsettled(history)?;
@@ -20,6 +20,9 @@ pub(crate) fn unsettled(history: &History) -> Option<(Option<Tenant>, String)> {
         match event {
             Event::Container(process, state) => drop(containers.insert(*process, *state)),
             Event::Status(tenant, status) => tenants.entry(*tenant).or_default().read(status),
+            Event::Key(shard, tenant) => {
+                tenants.entry(*tenant).or_default().holders.insert(*shard);
+            }
             Event::Request(request) => {
                 let outcomes = &mut tenants.entry(request.tenant).or_default().outcomes;
                 outcomes.insert((request.shard, request.route), &request.outcome);
@@ -29,7 +32,11 @@ pub(crate) fn unsettled(history: &History) -> Option<(Option<Tenant>, String)> {
     }
     for process in Process::operators().chain(Process::shards()) {
         let expected = match process {
-            Process::Shard(number) if number >= desired.pool_size => Container::Ended,
+            Process::Shard(number)
+                if Pool::of_shard(number) == Pool::Main && number >= desired.pool_size.into() =>
+            {
+                Container::Ended
+            }
             Process::Shard(_) | Process::Operator(_) | Process::Etcd => Container::Ready,
         };
         let state = containers
@@ -60,6 +67,8 @@ struct Seen<'h> {
     propagated: BTreeMap<Route, Option<u64>>,
     is_restricted: bool,
     endpoints: &'h [Process],
+    /// The shards on whose disks its key was found.
+    holders: BTreeSet<Process>,
     outcomes: BTreeMap<(Option<Process>, Route), &'h Outcome>,
 }
 
@@ -84,8 +93,17 @@ impl<'h> Seen<'h> {
         if spec.is_restricted && !self.is_restricted {
             return Some("its restriction is not Programmed".to_owned());
         }
-        if self.endpoints.len() != SHARDS_PER_GATEWAY {
+        let is_in_pool = |shard: &Process| shard.pool() == Some(spec.pool);
+        if self.endpoints.len() != SHARDS_PER_GATEWAY || !self.endpoints.iter().all(is_in_pool) {
             return Some(format!("its endpoints are {:?}", self.endpoints));
+        }
+        // If no key could be found, the rule of the pools could not fail.
+        if let Some(shard) = self
+            .endpoints
+            .iter()
+            .find(|shard| !self.holders.contains(shard))
+        {
+            return Some(format!("its key was not found on the disk of {shard}"));
         }
         for (&route, &newest) in &spec.versions {
             let name = route.name();

@@ -57,6 +57,7 @@ fn lifted_by(edit: Edit) -> Option<Tenant> {
         Edit::Join(_)
         | Edit::Version(..)
         | Edit::Restrict(_)
+        | Edit::Move(..)
         | Edit::Scale(_)
         | Edit::Drain(_)
         | Edit::Rebalance => None,

@@ -2,6 +2,7 @@ use super::*;
 use crate::edit::{Edit, Route};
 use crate::fault::Fault;
 use crate::history::{Container, Event, Outcome, Request, Status};
+use crate::process::Pool;
 use crate::process::Process::{self, Etcd, Operator, Shard};
 use crate::settings::CI;
 
@@ -240,7 +241,7 @@ fn only_a_time_without_a_control_plane_excuses_a_green_status() {
 
 /// A history that has converged at second 5.
 fn settled() -> Events {
-    let ready = Process::operators().chain((0..3).map(Shard));
+    let ready = Process::operators().chain([0, 1, 2, 1000, 1001].map(Shard));
     let mut events: Events = ready
         .map(|process| (0, Event::Container(process, Container::Ready)))
         .collect();
@@ -249,6 +250,8 @@ fn settled() -> Events {
         edit(0, Edit::Restrict(OWN)),
         gateway(1, true),
         restricted(1, true),
+        (1, Event::Key(Shard(0), OWN)),
+        (1, Event::Key(Shard(1), OWN)),
         (
             1,
             Event::Status(OWN, Status::Endpoints(vec![Shard(0), Shard(1)])),
@@ -269,6 +272,8 @@ fn each_difference_from_the_objects_prevents_convergence() {
         |shards: &[Process]| (9, Event::Status(OWN, Status::Endpoints(shards.to_vec())));
     for difference in [
         (9, Event::Container(Operator(1), Container::NotReady)),
+        (9, Event::Container(Shard(1001), Container::Ended)),
+        edit(9, Edit::Move(OWN, Pool::Internal)),
         edit(9, Edit::Scale(2)),
         edit(9, Edit::Scale(4)),
         edit(9, Edit::Join(OTHER)),
@@ -289,6 +294,31 @@ fn each_difference_from_the_objects_prevents_convergence() {
             "{difference:?}"
         );
     }
+}
+
+#[test]
+fn a_run_that_finds_no_key_has_not_converged() {
+    let mut events = settled();
+    events.retain(|(_, event)| *event != Event::Key(Shard(1), OWN));
+    assert_eq!(violated(Rule::Convergence, &events), Some(5));
+}
+
+#[test]
+fn a_shard_gets_a_key_only_after_its_gateway_has_named_the_pool() {
+    let check = |second, shard, tenant| {
+        let events = [
+            edit(0, Edit::Join(OWN)),
+            edit(0, Edit::Join(OTHER)),
+            edit(10, Edit::Move(OWN, Pool::Internal)),
+            (second, Event::Key(Shard(shard), tenant)),
+        ];
+        violated(Rule::Pools, &events)
+    };
+    assert_eq!(check(9, 1000, OWN), Some(9));
+    assert_eq!(check(11, 1000, OWN), None);
+    assert_eq!(check(11, 0, OWN), None);
+    assert_eq!(check(11, 1000, OTHER), None);
+    assert_eq!(check(11, 0, OTHER), Some(11));
 }
 
 #[test]

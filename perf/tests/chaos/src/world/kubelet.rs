@@ -1,4 +1,4 @@
-//! Plays the kubelets and the controller of the StatefulSet: starts, probes, restarts and removes
+//! Plays the kubelets and the controller of the StatefulSets: starts, probes, restarts and removes
 //! the processes, and reports the pods of the shards.
 
 use std::collections::BTreeMap;
@@ -125,7 +125,7 @@ impl Kubelet {
             let is_wanted = match process {
                 Process::Etcd => self.programs.settings.store() == settings::Store::Etcd,
                 Process::Operator(_) => true,
-                Process::Shard(number) => u64::from(number) < shards,
+                Process::Shard(number) => shards.contains(&number),
             };
             if !self.nodes[&process].is_lost {
                 self.follow_container(process, is_wanted)?;
@@ -135,16 +135,16 @@ impl Kubelet {
         Ok(())
     }
 
-    /// The size of the StatefulSet. No pod starts before its volume with the CA exists.
-    fn shards_to_run(&self) -> anyhow::Result<u64> {
+    /// The ordinals of the StatefulSets. No pod starts before its volume with the CA exists.
+    fn shards_to_run(&self) -> anyhow::Result<Vec<u16>> {
         let store = self.store.lock();
         if !programs::trust_file().exists() {
             let Some(bundle) = objects::trust_bundle(&store) else {
-                return Ok(0);
+                return Ok(Vec::new());
             };
             fs::write(programs::trust_file(), bundle)?;
         }
-        Ok(objects::replicas(&store))
+        Ok(objects::ordinals(&store))
     }
 
     fn follow_container(&mut self, process: Process, is_wanted: bool) -> anyhow::Result<()> {

@@ -29,7 +29,10 @@ pub(super) fn address(process: Process) -> Ipv4Addr {
     match process {
         Process::Etcd => Ipv4Addr::new(10, 88, 1, 10),
         Process::Operator(number) => Ipv4Addr::new(10, 88, 2, 10 + number),
-        Process::Shard(number) => Ipv4Addr::new(10, 88, 3, 10 + number),
+        Process::Shard(number) => {
+            let [pool, position] = [number / 1000, number % 1000].map(|part| part as u8);
+            Ipv4Addr::new(10, 88, 3 + pool, 10 + position)
+        }
     }
 }
 

@@ -1,24 +1,24 @@
 //! The objects that users and kubelets write to the API server.
 
 use perf_e2e::store::{Store, merge};
-use perf_load::marked;
 use serde_json::{Value, json};
 
-use super::backends;
 use super::network::{BACKENDS, address};
+use super::{backends, keys};
 use crate::edit::{Edit, Route, Tenant};
 use crate::history::Container;
 use crate::plant::Plant;
-use crate::process::{FIRST_POOL_SIZE, Process, SHARDS_PER_GATEWAY};
+use crate::process::{FIRST_POOL_SIZE, INTERNAL_SHARDS, Pool, Process, SHARDS_PER_GATEWAY};
 
 /// The namespace of the operators and the shards.
 pub(super) const SYSTEM: &str = "system";
-pub(super) const POOL: &str = "default";
 /// The load balancer of the harness has no delay, so moves and drains can be short.
 pub(super) const DRAIN_WAIT_SECONDS: u32 = 2;
 const GATEWAY: &str = "web";
 const POLICY: &str = "office";
 const BACKEND: &str = "backend";
+/// A Secret with a certificate and its key.
+const EXAMPLE: &str = include_str!("../../../../../api/examples/quickstart/tls-team-a.yaml");
 
 /// What a kubelet reports about a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,18 +32,32 @@ pub(super) fn install(store: &mut Store) {
     // Kubernetes gives it to each namespace.
     let root = json!({"metadata": {"namespace": SYSTEM, "name": "kube-root-ca.crt"}});
     store.put("configmaps", root);
-    let class = json!({"controllerName": "shardway.dev/gateway-controller"});
+    write_class(store, Pool::Main, None);
+    write_class(store, Pool::Internal, Some(Pool::Internal));
+    let sizes = [usize::from(FIRST_POOL_SIZE), INTERNAL_SHARDS.len()];
+    for (pool, size) in [Pool::Main, Pool::Internal].into_iter().zip(sizes) {
+        let spec = json!({
+            "shards": size,
+            "shardsPerGateway": SHARDS_PER_GATEWAY,
+            "loadBalancerDelaySeconds": 1,
+            "drain": {"waitSeconds": DRAIN_WAIT_SECONDS, "timeoutSeconds": 10},
+        });
+        store.put("shardpools", object(SYSTEM, pool.name(), &spec));
+    }
+}
+
+/// Writes the GatewayClass with the name of a pool.
+fn write_class(store: &mut Store, class: Pool, parameters: Option<Pool>) {
+    let mut spec = json!({"controllerName": "shardway.dev/gateway-controller"});
+    if let Some(pool) = parameters {
+        spec["parametersRef"] = json!({
+            "group": "shardway.dev", "kind": "ShardPool", "namespace": SYSTEM, "name": pool.name(),
+        });
+    }
     store.put(
         "gatewayclasses",
-        json!({"metadata": {"name": "shardway"}, "spec": class}),
+        json!({"metadata": {"name": class.name()}, "spec": spec}),
     );
-    let pool = json!({
-        "shards": FIRST_POOL_SIZE,
-        "shardsPerGateway": SHARDS_PER_GATEWAY,
-        "loadBalancerDelaySeconds": 1,
-        "drain": {"waitSeconds": DRAIN_WAIT_SECONDS, "timeoutSeconds": 10},
-    });
-    store.put("shardpools", object(SYSTEM, POOL, &pool));
 }
 
 pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
@@ -53,8 +67,10 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
             for route in Route::ALL {
                 write_route(store, tenant, route, 1, None);
             }
-            store.put("gateways", marked::gateway(&tenant.to_string(), GATEWAY, 1));
+            write_secret(store, tenant);
+            write_gateway(store, tenant, tenant.first_pool());
         }
+        Edit::Move(tenant, pool) => write_gateway(store, tenant, pool),
         Edit::Leave(tenant) => {
             let namespace = tenant.to_string();
             store.delete("gateways", &namespace, GATEWAY);
@@ -62,6 +78,7 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
                 store.delete("httproutes", &namespace, route.name());
             }
             store.delete("securitypolicies", &namespace, POLICY);
+            store.delete("secrets", &namespace, &keys::secret_name(tenant));
             store.delete("services", &namespace, BACKEND);
             store.delete("endpointslices", &namespace, BACKEND);
         }
@@ -75,6 +92,31 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
             patch_pool(store, &json!({"rebalance": unused}));
         }
     }
+}
+
+/// The clients use the first listener. The second one gives the shards a key.
+fn write_gateway(store: &mut Store, tenant: Tenant, pool: Pool) {
+    let tls = json!({"certificateRefs": [{"name": keys::secret_name(tenant)}]});
+    let listeners = json!([
+        {"name": "http", "port": 80, "protocol": "HTTP"},
+        {"name": "https", "port": 443, "protocol": "HTTPS", "tls": tls},
+    ]);
+    let spec = json!({"gatewayClassName": pool.name(), "listeners": listeners});
+    store.put("gateways", object(&tenant.to_string(), GATEWAY, &spec));
+}
+
+fn write_secret(store: &mut Store, tenant: Tenant) {
+    let [certificate, key] = ["tls.crt: |", "tls.key: |"].map(|field| {
+        let lines = EXAMPLE.lines().skip_while(|line| line.trim() != field);
+        let lines = lines.skip(1).map_while(|line| line.strip_prefix("    "));
+        lines.collect::<Vec<_>>().join("\n")
+    });
+    let secret = json!({
+        "metadata": {"namespace": tenant.to_string(), "name": keys::secret_name(tenant)},
+        "type": "kubernetes.io/tls",
+        "stringData": {"tls.crt": certificate, "tls.key": key},
+    });
+    store.put("secrets", secret);
 }
 
 fn write_backend(store: &mut Store, tenant: Tenant) {
@@ -134,7 +176,7 @@ fn write_policy(store: &mut Store, tenant: Tenant, plant: Option<Plant>) {
 }
 
 fn patch_pool(store: &mut Store, spec: &Value) {
-    let mut pool = store.get("shardpools", SYSTEM, POOL);
+    let mut pool = store.get("shardpools", SYSTEM, Pool::Main.name());
     merge(&mut pool["spec"], spec);
     store.put("shardpools", pool);
 }
@@ -143,22 +185,27 @@ fn object(namespace: &str, name: &str, spec: &Value) -> Value {
     json!({"metadata": {"namespace": namespace, "name": name}, "spec": spec})
 }
 
-pub(super) fn pod_name(shard: u8) -> String {
-    format!("{POOL}-shard-{shard}")
+pub(super) fn pod_name(shard: u16) -> String {
+    format!("{}-shard-{shard}", Pool::of_shard(shard).name())
 }
 
-pub(super) fn write_pod(store: &mut Store, shard: u8, state: PodState) {
+pub(super) fn write_pod(store: &mut Store, shard: u16, state: PodState) {
     let is_ready = state.container == Container::Ready;
     let ready = if is_ready { "True" } else { "False" };
     let container = match state.container {
         Container::Ready | Container::NotReady => json!({"running": {}}),
         Container::Ended => json!({"waiting": {}}),
     };
+    let pool = Pool::of_shard(shard);
+    let mut labels = json!({"shardway.dev/pool": pool.name()});
+    if pool != Pool::Main {
+        labels["shardway.dev/main-pool"] = json!(Pool::Main.name());
+    }
     let pod = json!({
         "metadata": {
             "namespace": SYSTEM,
             "name": pod_name(shard),
-            "labels": {"shardway.dev/pool": POOL},
+            "labels": labels,
             "deletionTimestamp": state.is_terminating.then_some("2026-01-01T00:00:00Z"),
         },
         "status": {
@@ -176,15 +223,18 @@ pub(super) fn write_pod(store: &mut Store, shard: u8, state: PodState) {
     store.put("pods", pod);
 }
 
-pub(super) fn delete_pod(store: &mut Store, shard: u8) {
+pub(super) fn delete_pod(store: &mut Store, shard: u16) {
     store.delete("pods", SYSTEM, &pod_name(shard));
 }
 
-/// The size of the shards' StatefulSet, which the operator sets.
-pub(super) fn replicas(store: &Store) -> u64 {
-    let set = store.iter("statefulsets").next();
-    set.and_then(|set| set["spec"]["replicas"].as_u64())
-        .unwrap_or(0)
+/// The numbers of the pods that the operator's StatefulSets ask for.
+pub(super) fn ordinals(store: &Store) -> Vec<u16> {
+    let ranges = store.iter("statefulsets").flat_map(|set| {
+        let [first, count] = [&set["spec"]["ordinals"]["start"], &set["spec"]["replicas"]]
+            .map(|number| number.as_u64().unwrap_or(0) as u16);
+        first..first + count
+    });
+    ranges.collect()
 }
 
 /// The certificates that the operator has published for the shards.

@@ -49,10 +49,15 @@ pub(super) fn endpoints(store: &Store, tenant: Tenant) -> Vec<(Process, SocketAd
 }
 
 fn usable(slice: &Value) -> Vec<(Process, SocketAddr)> {
+    let mut ports = slice["ports"].as_array().into_iter().flatten();
+    let Some(http) = ports.find(|port| port["name"] == "tcp-80") else {
+        return Vec::new();
+    };
     let mut endpoints = marked::endpoints(slice, "ready");
     if endpoints.is_empty() {
         endpoints = marked::endpoints(slice, "serving");
     }
+    endpoints.retain(|endpoint| http["port"] == endpoint.port());
     let with_shard = |endpoint: SocketAddr| match endpoint.ip() {
         IpAddr::V4(ip) => Some((process_at(ip)?, endpoint)),
         IpAddr::V6(_) => None,

@@ -11,8 +11,8 @@ use serde_json::json;
 
 use super::host::Host;
 use super::network::address;
-use super::objects::{self, POOL, SYSTEM};
-use crate::process::{OPERATORS, Process};
+use super::objects::{self, SYSTEM};
+use crate::process::{OPERATORS, Pool, Process};
 use crate::settings::{Settings, Store};
 
 const STREAM_PORT: u16 = 7000;
@@ -111,7 +111,7 @@ impl Programs {
         let mut flags = vec![
             "--source=kube".to_owned(),
             "--peers-service=peers".to_owned(),
-            format!("--pool={POOL}"),
+            format!("--pool={}", Pool::Main.name()),
             format!("--pod-namespace={SYSTEM}"),
             format!("--pod-name=operator-{number}"),
             format!("--replicas={OPERATORS}"),
@@ -135,7 +135,7 @@ impl Programs {
         Ok(flags)
     }
 
-    fn shard_flags(&self, number: u8, files: &Path) -> anyhow::Result<Vec<String>> {
+    fn shard_flags(&self, number: u16, files: &Path) -> anyhow::Result<Vec<String>> {
         let (pod, token) = (objects::pod_name(number), files.join("token"));
         fs::write(
             &token,
