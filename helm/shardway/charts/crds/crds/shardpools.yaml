@@ -155,9 +155,9 @@ spec:
                     type: integer
                 type: object
               drainedShards:
-                description: >-
-                  Numbers of shards whose Gateways move to other shards. Their pods stay.
-                  `shardway drain` changes this field.
+                description: |-
+                  Numbers of shards whose Gateways move to other shards. Their pods stay. Only the last three digits count, so 1 and 1001 are
+                  both the second shard of this pool. `shardway drain` changes this field.
                 items:
                   format: int32
                   minimum: 0.0

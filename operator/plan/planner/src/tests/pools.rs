@@ -280,10 +280,9 @@ fn an_additional_pool_needs_its_format_level() {
 fn a_gateway_whose_class_breaks_before_its_first_plan_is_not_placed_in_the_main_pool() {
     let mut world = started(&two_pools());
     let versions = world.planner.versions_mut();
-    let mut translated = versions.translate(events(&gateway_of("admin", "internal")));
-    let later = versions.translate(events(&class("internal", "intrnal")));
-    translated.changes.append(later.changes);
-    let change = world.planner.change(&world.committed, translated);
-    world.commit(change.plan);
+    versions.translate(events(&gateway_of("admin", "internal")));
+    versions.translate(events(&class("internal", "intrnal")));
+    let plan = world.planner.replan(&world.committed, [&key("admin")]);
+    world.commit(plan);
     assert_eq!(pools_of(&world, "admin"), [1]);
 }
