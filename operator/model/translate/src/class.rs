@@ -4,17 +4,11 @@ use api::condition::{Reason, types};
 use api::kind::Presence;
 use api::{Kind, PoolName};
 use operator_index::Index;
-use operator_objects::spec::GatewayClass;
 
 use crate::Settings;
 use crate::feature::{EXTERNAL_AUTH_RELEASE, release_of, supported};
-use crate::pool::pool_of_class;
+use crate::pool::{is_ours, pool_of_class};
 use crate::status::{ClassStatus, Condition, class_object};
-
-/// Whether a class names this controller.
-pub(crate) fn is_ours(class: &GatewayClass, settings: &Settings) -> bool {
-    class.controller_name == settings.controller_name
-}
 
 /// Status of a GatewayClass; `None` if it does not exist or names another controller.
 ///

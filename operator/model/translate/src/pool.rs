@@ -12,7 +12,6 @@ use operator_index::Index;
 use operator_objects::spec::{Gateway, GatewayClass, ShardPool};
 
 use crate::Settings;
-use crate::class::is_ours;
 use crate::problem::{Problem, join_by};
 use crate::shared_address::Front;
 use crate::status::class_object;
@@ -85,6 +84,11 @@ impl ServedAs {
         };
         self.is_of(gateway) && front == self.front && !loses_policies
     }
+}
+
+/// Whether a class names this controller.
+pub(crate) fn is_ours(class: &GatewayClass, settings: &Settings) -> bool {
+    class.controller_name == settings.controller_name
 }
 
 /// Returns the pool of a Gateway.

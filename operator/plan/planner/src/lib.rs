@@ -31,6 +31,7 @@ mod moves;
 mod plan;
 mod planner;
 mod policy_facts;
+mod pool;
 mod pools;
 mod port_release;
 mod reconcile;
@@ -48,7 +49,7 @@ pub use intake::Intake;
 pub use operator_versions::{committed_fact, committed_gateway};
 pub use plan::{Change, Plan};
 pub use planner::{Planner, Settings};
-pub use pools::Pool;
+pub use pool::Pool;
 pub use tenant_status::TenantStatus;
 
 #[cfg(test)]

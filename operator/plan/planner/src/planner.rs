@@ -20,7 +20,7 @@ use crate::delta;
 use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
 use crate::plan::{Change, Plan};
-use crate::pools::Pools;
+use crate::pool::Pools;
 use crate::shard_zones::ShardZones;
 use crate::tenancy::Tenancy;
 

@@ -19,7 +19,8 @@ pub(crate) use self::plane::{BAD, Plane, Served};
 use crate::network::{Endpoint, Host, Network};
 use crate::plant::Plant;
 use crate::process::{Process, spawn_on};
-use crate::world::SHARDS_PER_POOL;
+
+pub(crate) const SHARDS_PER_POOL: usize = 3;
 
 /// The keepalive of the stream.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -14,6 +14,7 @@ use rand::{Rng, SeedableRng};
 use crate::api_server::ApiServer;
 use crate::network::{Endpoint, Host, Network};
 use crate::operator::Operator;
+pub(crate) use crate::shard::SHARDS_PER_POOL;
 use crate::shard::Shard;
 
 /// One tick of Raft.
@@ -21,7 +22,6 @@ pub(crate) const TICK: Duration = Duration::from_millis(100);
 pub(crate) const OPERATORS: [Host; 3] = [Host::Operator(0), Host::Operator(1), Host::Operator(2)];
 /// The names of the pools, the main one first.
 pub(crate) const POOLS: [&str; 3] = ["pool", "inner", "edge"];
-pub(crate) const SHARDS_PER_POOL: usize = 3;
 
 /// The pool of the shard at a place of [`World::shards`].
 pub(crate) fn pool_at(place: usize) -> &'static str {

@@ -26,15 +26,16 @@ const DOMAIN: &str = "shardway.dev/";
 const DOMAIN_CONSTANT: &str = "POOL_GROUP";
 
 /// The names in our domain that the programs do not use as annotations, labels or condition types.
-const OTHER_NAMES: [&str; 8] = [
-    "shardway.dev/policy",               // filter metadata for processors
-    "shardway.dev/request",              // the same
+const OTHER_NAMES: [&str; 9] = [
+    "shardway.dev/gateways-exist", // the finalizer of an additional pool
+    "shardway.dev/policy",         // filter metadata for processors
+    "shardway.dev/request",        // the same
     "shardway.dev/load-balancers-ready", // the readiness gate of the shards
-    "shardway.dev/chart-shards",         // how the chart remembers its own value
-    "shardway.dev/gateway-controller",   // the controller name
-    "shardway.dev/status",               // the apiVersion of status files
-    "shardway.dev/token",                // the end of a path in the pod of a shard
-    "shardway.dev/v1alpha1",             // the apiVersion of our CRDs
+    "shardway.dev/chart-shards",   // how the chart remembers its own value
+    "shardway.dev/gateway-controller", // the controller name
+    "shardway.dev/status",         // the apiVersion of status files
+    "shardway.dev/token",          // the end of a path in the pod of a shard
+    "shardway.dev/v1alpha1",       // the apiVersion of our CRDs
 ];
 
 /// Each value of `Set by`, with the title and the first sentence of its section.

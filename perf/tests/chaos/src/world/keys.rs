@@ -11,11 +11,6 @@ use super::kubelet::Kubelet;
 use crate::edit::Tenant;
 use crate::process::Process;
 
-/// The name of the Secret with the certificate of a tenant. Only its first letter is a `k`.
-pub(super) fn secret_name(tenant: Tenant) -> String {
-    format!("key-of-{tenant}-tls")
-}
-
 /// The keys that were found so far.
 #[derive(Default)]
 pub(super) struct Keys(BTreeSet<(Process, Tenant)>);

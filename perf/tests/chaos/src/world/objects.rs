@@ -3,8 +3,8 @@
 use perf_e2e::store::{Store, merge};
 use serde_json::{Value, json};
 
+use super::backends;
 use super::network::{BACKENDS, address};
-use super::{backends, keys};
 use crate::edit::{Edit, Route, Tenant};
 use crate::history::Container;
 use crate::plant::Plant;
@@ -78,7 +78,7 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
                 store.delete("httproutes", &namespace, route.name());
             }
             store.delete("securitypolicies", &namespace, POLICY);
-            store.delete("secrets", &namespace, &keys::secret_name(tenant));
+            store.delete("secrets", &namespace, &secret_name(tenant));
             store.delete("services", &namespace, BACKEND);
             store.delete("endpointslices", &namespace, BACKEND);
         }
@@ -96,7 +96,7 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
 
 /// The clients use the first listener. The second one gives the shards a key.
 fn write_gateway(store: &mut Store, tenant: Tenant, pool: Pool) {
-    let tls = json!({"certificateRefs": [{"name": keys::secret_name(tenant)}]});
+    let tls = json!({"certificateRefs": [{"name": secret_name(tenant)}]});
     let listeners = json!([
         {"name": "http", "port": 80, "protocol": "HTTP"},
         {"name": "https", "port": 443, "protocol": "HTTPS", "tls": tls},
@@ -112,7 +112,7 @@ fn write_secret(store: &mut Store, tenant: Tenant) {
         lines.collect::<Vec<_>>().join("\n")
     });
     let secret = json!({
-        "metadata": {"namespace": tenant.to_string(), "name": keys::secret_name(tenant)},
+        "metadata": {"namespace": tenant.to_string(), "name": secret_name(tenant)},
         "type": "kubernetes.io/tls",
         "stringData": {"tls.crt": certificate, "tls.key": key},
     });
@@ -242,4 +242,9 @@ pub(super) fn trust_bundle(store: &Store) -> Option<&str> {
     store
         .iter("configmaps")
         .find_map(|map| map["data"]["ca.pem"].as_str())
+}
+
+/// The name of the Secret with the certificate of a tenant. `keys.rs` finds it by its only `k`.
+fn secret_name(tenant: Tenant) -> String {
+    format!("key-of-{tenant}-tls")
 }
