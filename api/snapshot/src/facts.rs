@@ -3,12 +3,14 @@
 use std::net::IpAddr;
 
 use api::{
-    BackendKey, CertificateKey, GatewayKey, PortKey, RouteKey, ShardId, TenantId, TrustBundleKey,
+    BackendKey, CertificateKey, GatewayKey, ListenerOwner, PortKey, RouteKey, ShardId, TenantId,
+    TrustBundleKey,
 };
 use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use crate::backend_settings::BackendSettings;
+use crate::directory::{MemberLocation, ShardedFront, SharedName};
 use crate::hold::{LiveSpec, Pin, RollbackResult};
 use crate::metering::UsagePeriod;
 use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
@@ -83,6 +85,32 @@ pub enum FactKey {
     /// The number and the state of a pool other than the main one.
     #[n(20)]
     AdditionalPool(#[n(0)] api::Name),
+    /// A front whose shards pass connections on to each other.
+    #[n(21)]
+    ShardedFront(#[n(0)] GatewayKey),
+    /// Where a member of a sharded front is served. It is derived, and never in the log.
+    #[n(22)]
+    Member {
+        /// The front.
+        #[n(0)]
+        front: GatewayKey,
+        /// The member.
+        #[n(1)]
+        member: GatewayKey,
+    },
+    /// The names of a member of a sharded front. It is derived, and never in the log.
+    #[n(23)]
+    MemberNames {
+        /// The front.
+        #[n(0)]
+        front: GatewayKey,
+        /// The member.
+        #[n(1)]
+        member: GatewayKey,
+        /// The object with the listeners, so that one more ListenerSet changes one small fact.
+        #[n(2)]
+        owner: ListenerOwner,
+    },
 }
 
 /// One fact.
@@ -153,6 +181,15 @@ pub enum Fact {
     /// See [`AdditionalPool`].
     #[n(20)]
     AdditionalPool(#[n(0)] AdditionalPool),
+    /// See [`ShardedFront`].
+    #[n(21)]
+    ShardedFront(#[n(0)] ShardedFront),
+    /// See [`MemberLocation`].
+    #[n(22)]
+    Member(#[n(0)] MemberLocation),
+    /// The names in ascending order, without duplicates.
+    #[n(23)]
+    MemberNames(#[n(0)] Vec<SharedName>),
 }
 
 fn without_live_spec<S: serde::Serializer>(

@@ -29,6 +29,7 @@ mod chain;
 pub mod config;
 pub mod delta;
 mod diff;
+pub mod directory;
 pub mod draft;
 mod entries;
 mod entry_set;
