@@ -268,6 +268,9 @@ sharedAddress:
   httpPort: 80
   # Port for their HTTPS and TLS listeners.
   tlsPort: 443
+  # Whether each of these Gateways, and each Ingress, runs only on the shards of its tenant. The other shards then pass its connections on.
+  # False: it runs on all common shards. It applies to all pools, and needs format level 5.
+  sharded: false
 
 ingress:
   # Whether Shardway serves Ingresses, with the annotations of ingress-nginx. All have the address of the Gateway "shared".

@@ -122,6 +122,10 @@ pub struct TenantPlacement {
     pub tier: String,
     /// The number of its Gateways.
     pub gateways: usize,
+    /// The number of those that run on all common shards whatever the tier is, because they are on a
+    /// shared address that is not sharded.
+    #[serde(default)]
+    pub unsharded_gateways: usize,
     /// Its shards.
     pub shards: Vec<u32>,
     /// The other tenants that have no shard left if these fail.

@@ -32,7 +32,7 @@ pub mod traffic_policy;
 
 pub use pool::{
     Autoscaling, ClientLimits, DEFAULT_POOL, Drain, ExternalAuthHeaders, LOAD_BALANCER_DELAY,
-    SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus, shard_name, shards_name,
+    SHARDS_MAX, ShardPool, ShardPoolSpec, ShardPoolStatus, SharedAddress, shard_name, shards_name,
 };
 pub use service::{
     Family, FamilyPolicy, NodePort, PARAMETERS_KEY, ParametersError, ServiceSettings, ServiceType,

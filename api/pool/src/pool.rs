@@ -74,6 +74,9 @@ pub struct ShardPoolSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1000), inner(range(min = 0)))]
     pub drained_shards: Vec<i32>,
+    /// Settings of the shared addresses in this pool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_address: Option<SharedAddress>,
     /// Settings of the Service of each Gateway. A Gateway can override them with a ConfigMap in its
     /// `spec.infrastructure.parametersRef`: the key `service` contains these fields as YAML.
     #[serde(default)]
@@ -193,6 +196,17 @@ pub enum ExternalAuthHeaders {
     Listed,
     /// All, if a filter has no list, as Gateway API v1.7.0 required.
     AllByDefault,
+}
+
+/// Settings of the shared addresses in a pool.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SharedAddress {
+    /// Whether a Gateway on a shared address runs only on the shards of its tenant. The other shards
+    /// then pass its connections on to these. Default: false, so it runs on all common shards. A
+    /// change takes effect under traffic. It needs format level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sharded: Option<bool>,
 }
 
 /// Settings of the autoscaler.

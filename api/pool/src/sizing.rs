@@ -105,4 +105,6 @@ pub struct PoolSize {
     pub shortage: Option<String>,
     /// Whether the pool is above its minimum, and the load of the last window is unknown.
     pub is_scale_in_delayed: bool,
+    /// A field of the spec that has no effect yet, with the cause and the fix.
+    pub unapplied: Option<String>,
 }

@@ -202,6 +202,18 @@ impl RoutingSnapshot {
         }
     }
 
+    /// The fronts that have a [`FactKey::ShardedFront`]. Cost: O(facts).
+    pub fn sharded_fronts(&self) -> impl Iterator<Item = GatewayKey> {
+        let keys = self
+            .facts
+            .iter()
+            .map(|(key, _)| crate::decode("fact key", key));
+        keys.filter_map(|key| match key {
+            Ok(FactKey::ShardedFront(front)) => Some(front),
+            _ => None,
+        })
+    }
+
     fn set_level(&mut self, level: Level) -> Applied {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);

@@ -98,6 +98,10 @@ pub struct ShardUsage {
     #[n(20)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
+    /// Open connections, including those that count for no tenant here because they are passed on.
+    #[n(21)]
+    #[serde(skip)]
+    pub connections: Option<u32>,
 }
 
 /// Time for which a shard reports an [`IssuerFailure`].

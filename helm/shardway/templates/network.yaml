@@ -88,11 +88,11 @@ spec:
   policyTypes: [Ingress]
   ingress:
     {{- if eq $pods "shard" }}
-    # Clients can connect to the target ports of Gateways. The range excludes the admin port.
+    # Clients can connect to the target ports of Gateways. The range excludes the peer port and the admin port.
     - ports:
         {{- range tuple "TCP" "UDP" }}
         - port: 2000
-          endPort: 7001
+          endPort: 7000
           protocol: {{ . }}
         - port: 7003
           endPort: 32767
@@ -103,10 +103,16 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- end }}
-    # Other shards, which send the counts of rate limits. A Gateway that moves has shards in two pools.
+    # Other shards, which send the counts of rate limits and pass connections on. A Gateway that moves has shards in two pools.
     - from:
         {{- include "shardway.shardPeers" $ | nindent 8 }}
       ports:
+        - port: 7001
+          protocol: TCP
+        - port: 7001
+          protocol: UDP
+        - port: 15008
+        # The peer port before 0.3.0.
         - port: 7002
           protocol: UDP
     # Metrics and health.

@@ -50,6 +50,10 @@ spec:
   shards: {{ $shards }}
   {{- end }}
   shardsPerGateway: {{ $pool.shardsPerGateway | default 2 }}
+  {{- if $.Values.sharedAddress.sharded }}
+  sharedAddress:
+    sharded: true
+  {{- end }}
   {{- range $field := tuple "maxShardsPerGateway" "autoscaling" "service" "allowedClients" "image" "resources" "workers" "loadBalancerDelaySeconds" "staleEndpointsWaitSeconds" "http3" "externalAuthHeaders" "formatLevel" "rollout" "drain" "clientLimits" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "podLabels" }}
   {{- with get $pool $field }}
   {{ $field }}:

@@ -101,7 +101,8 @@ pub(crate) async fn placement(
         head.extend(problems.iter().map(|problem| line("problem:", problem)));
         let tables = [head, tenants(&owners)]
             .into_iter()
-            .chain(name.map(|_| gateways(&selected)));
+            .chain(name.map(|_| gateways(&selected)))
+            .chain(unsharded(&owners));
         Vec::from_iter(tables).join("\n")
     })
 }
@@ -186,6 +187,16 @@ fn tenants(tenants: &[&TenantPlacement]) -> String {
         ],
         &Vec::from_iter(rows),
     )
+}
+
+/// A note about the Gateways for which the tier in the table has no effect.
+fn unsharded(tenants: &[&TenantPlacement]) -> Option<String> {
+    let count: usize = tenants.iter().map(|tenant| tenant.unsharded_gateways).sum();
+    let text = format!(
+        "Gateways that run on all common shards, whatever their tier: {count}. Their shared \
+         address is not sharded; see spec.sharedAddress.sharded of the ShardPool"
+    );
+    (count > 0).then(|| line("note:", &text))
 }
 
 fn gateways(gateways: &[&GatewayPlacement]) -> String {

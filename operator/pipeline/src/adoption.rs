@@ -97,7 +97,7 @@ impl Pipeline {
             self.admission.adopted.clear();
             return;
         }
-        let locations = locations(&lost);
+        let locations = locations(&lost, |gateway| self.planner.is_sharded_member(gateway));
         let connected = self
             .distributor
             .shards()
@@ -175,8 +175,17 @@ fn location(served: Served) -> Location {
     }
 }
 
-fn locations(shards: &[LostShard]) -> BTreeMap<GatewayKey, Location> {
+fn locations(
+    shards: &[LostShard],
+    is_sharded_member: impl Fn(&GatewayKey) -> bool,
+) -> BTreeMap<GatewayKey, Location> {
     let mut locations: BTreeMap<GatewayKey, Location> = BTreeMap::new();
+    for lost in shards {
+        for member in lost.gateways.iter().filter(|key| is_sharded_member(key)) {
+            let location = locations.entry(member.clone()).or_default();
+            location.shards.insert(lost.shard);
+        }
+    }
     let ops = shards
         .iter()
         .flat_map(|lost| lost.bindings.iter().map(|op| (lost.shard, op)));

@@ -24,9 +24,20 @@ pub(crate) struct Situation<'a> {
     pub(crate) wanted: Option<Level>,
     /// An object that needs more than the lower one of `active` and `wanted`.
     pub(crate) object: Option<&'a ObjectKey>,
-    /// Whether `object` needs it for `externalAuthHeaders: Listed`.
-    pub(crate) is_for_authorizer: bool,
+    /// What `object` needs it for.
+    pub(crate) need: Need,
     pub(crate) programs: &'a [Program],
+}
+
+/// What an object needs a level for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Need {
+    /// What is usual for its kind.
+    Object,
+    /// `externalAuthHeaders: Listed`.
+    ListedHeaders,
+    /// `sharedAddress.sharded`.
+    ShardedFronts,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +67,7 @@ impl LevelPolicy {
             active,
             wanted,
             object,
-            is_for_authorizer,
+            need,
             programs,
         } = situation;
         let (supported, max) = (situation.supported(), Level::MAX);
@@ -73,16 +84,17 @@ impl LevelPolicy {
         }
         if target < active {
             return object.map_or(Decision::Set(target), |object| {
-                let fix = if is_for_authorizer {
-                    "set externalAuthHeaders: AllByDefault in the ShardPool"
-                } else {
-                    "correct or delete this object"
+                let fix = match need {
+                    Need::Object => "correct or delete this object",
+                    Need::ListedHeaders => "set externalAuthHeaders: AllByDefault in the ShardPool",
+                    Need::ShardedFronts => "remove sharedAddress.sharded from it, and wait until its Gateways have moved",
                 };
                 Decision::Refuse(format!("format level {active} is not lowered to {target}, because {object} needs it; {fix}"))
             });
         }
         let harm = object.map(|object| match api::Kind::of(object) {
-            _ if is_for_authorizer => format!("{object} needs a higher level for externalAuthHeaders: Listed: an ExternalAuth filter without allowedResponseHeaders answers 500, and one with a list keeps the old rule"),
+            _ if need == Need::ShardedFronts => format!("{object} needs a higher level for sharedAddress.sharded: the Gateways on a shared address run on all common shards"),
+            _ if need == Need::ListedHeaders => format!("{object} needs a higher level for externalAuthHeaders: Listed: an ExternalAuth filter without allowedResponseHeaders answers 500, and one with a list keeps the old rule"),
             Some(api::Kind::Gateway) => format!("{object} needs a higher level: the wildcards of one tenant on it get the requests for the hostnames of others"),
             Some(api::Kind::ShardPool) => format!("{object} needs a higher level: its new Gateways are not served"),
             Some(api::Kind::Tenant) => format!("{object} needs a higher level: its newer fields are not applied, or its budget and weight do not apply on the Gateways of other tenants"),
@@ -149,7 +161,7 @@ mod tests {
                     active,
                     wanted,
                     object,
-                    is_for_authorizer: false,
+                    need: Need::Object,
                     programs,
                 },
                 Duration::from_secs(hour * 3600),

@@ -6,7 +6,7 @@ use api::ShardId;
 use api_pool::ExternalAuthHeaders;
 use api_snapshot::{Command, Level};
 
-use crate::level_policy::{Decision, Program, Situation};
+use crate::level_policy::{Decision, Need, Program, Situation};
 use crate::overview::{ExternalAuth, Levels};
 use crate::pipeline::Pipeline;
 
@@ -22,10 +22,15 @@ impl Pipeline {
         let limit = wanted.unwrap_or(active).min(active);
         let object = self.planner.object_above(limit);
         let authorizer = self.planner.versions().authorizer_above(limit);
+        let need = match &object {
+            Some(object) if Some(object) == authorizer => Need::ListedHeaders,
+            Some(_) if object == self.planner.sharded_pool_above(limit) => Need::ShardedFronts,
+            Some(_) | None => Need::Object,
+        };
         let situation = Situation {
             active,
             wanted,
-            is_for_authorizer: object.is_some() && object.as_ref() == authorizer,
+            need,
             object: object.as_ref(),
             programs: &programs,
         };

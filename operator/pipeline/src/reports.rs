@@ -27,6 +27,7 @@ impl Pipeline {
                 shards,
                 ..
             } => {
+                self.commit_peers_of(&gateway).await;
                 // Its first activation adds the Gateway's shards to its Service.
                 self.mark_services_stale([gateway.clone()]);
                 let progress = &mut self.status.progress;

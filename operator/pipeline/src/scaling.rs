@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::GatewayKey;
 use api_pool::{ShardPoolSpec, Sizing};
 use operator_scaling::ShardReports;
 
@@ -65,6 +66,22 @@ impl Pipeline {
                 report.part_of_capacity(report.cpu_millis.saturating_add(report.refused_cpu_millis))
             })
             .fold(0.0, f64::max);
+    }
+
+    /// Commits the missing addresses of a member's shards. At a start, its status would otherwise
+    /// announce it up to a second before the other shards can pass its connections on.
+    pub(crate) async fn commit_peers_of(&mut self, gateway: &GatewayKey) {
+        if self
+            .planner
+            .lacks_peers(&self.state.snapshot.read(), gateway)
+        {
+            let reports = self.shard_reports();
+            let plan = self
+                .planner
+                .plan_peers(&self.state.snapshot_copy(), &reports);
+            self.commit(plan, Cause::internal("addresses of shards changed"))
+                .await;
+        }
     }
 
     /// Scales the workloads up for which shards hold requests.

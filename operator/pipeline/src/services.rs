@@ -130,7 +130,11 @@ impl GatewayServices {
             }
         }
         for (number, controller) in self.pool_controllers() {
-            controller.set_size(planner.pool(number).and_then(Pool::size).cloned());
+            let size = planner.pool(number).and_then(Pool::size).cloned();
+            controller.set_size(size.map(|size| api_pool::PoolSize {
+                unapplied: planner.unapplied_sharding(number),
+                ..size
+            }));
         }
         if has_new_pool {
             self.publish_ports(planner);

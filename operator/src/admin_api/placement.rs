@@ -92,7 +92,7 @@ impl AdminApi {
                 moves.push(Move {
                     tenant: step.tenant.to_string(),
                     gateways: assignment.map(|assignment| {
-                        (assignment.gateways - assignment.sharing_gateways) as usize
+                        (assignment.gateways - assignment.gateways_on_all_shards) as usize
                     }),
                     from: step.from.0,
                     to: step.to.0,
@@ -140,6 +140,7 @@ fn tenant_rows(
             id: tenant.to_string(),
             tier: format!("{:?}", assignment.tier),
             gateways: assignment.gateways as usize,
+            unsharded_gateways: assignments.unsharded_members(assignment) as usize,
             shards: numbers(&shards),
             all_shards: radius.all_shards,
             some_shards: radius.some_shards,

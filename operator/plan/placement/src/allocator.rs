@@ -1,6 +1,7 @@
 //! Plans the shards, address and ports of each Gateway, and keeps them reserved.
 
 mod allocation;
+mod fronts;
 mod moving;
 mod occupancy;
 mod pools;
@@ -17,6 +18,7 @@ use api_snapshot::tenancy::{Sharing, Tier};
 
 use crate::address::AddressRange;
 use crate::allocator::allocation::Allocation;
+use crate::allocator::fronts::Roles;
 pub use crate::allocator::moving::MovePlan;
 use crate::allocator::occupancy::Occupancy;
 use crate::allocator::retired_ports::{RETIRED_MAX, RetiredPorts};
@@ -143,6 +145,7 @@ pub struct Allocator {
     needs_moves: bool,
     address_mode: AddressMode,
     allocations: BTreeMap<GatewayKey, Allocation>,
+    roles: Roles,
     occupancy: Occupancy,
     retired_ports: RetiredPorts,
     /// Whether an address or a port became free since [`Allocator::take_freed`].
@@ -161,6 +164,7 @@ impl Allocator {
             needs_moves: false,
             address_mode,
             allocations: BTreeMap::new(),
+            roles: Roles::default(),
             occupancy: Occupancy::default(),
             retired_ports: RetiredPorts::default(),
             has_freed: false,
@@ -255,8 +259,10 @@ impl Allocator {
         allocation.unneeded.append(&mut allocation.bindings);
         if let Some(tenant) = allocation.tenant.take() {
             allocation.former_tenant = Some(tenant.clone());
-            let (pool, is_sharing) = (allocation.pool, allocation.sharing.is_some());
-            self.pool_mut(pool).remove_gateway(&tenant, is_sharing);
+            let (pool, sharing) = (allocation.pool, allocation.sharing.clone());
+            self.pool_mut(pool)
+                .remove_gateway(&tenant, sharing.as_ref());
+            self.roles.remove(gateway, sharing.as_ref());
         }
         self.remove_if_unused(gateway);
     }

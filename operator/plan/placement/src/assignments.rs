@@ -8,13 +8,14 @@
 mod balance;
 mod dedicated;
 mod load;
+mod members;
 mod spread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
 use api::{ShardId, TenantId};
-use api_snapshot::tenancy::Tier;
+use api_snapshot::tenancy::{Sharing, Tier};
 
 pub use self::balance::{BlastRadius, TenantMove, sum_blast_radii};
 pub use self::load::{Limit, Resource, Shortage};
@@ -34,8 +35,11 @@ pub struct Assignment {
     pub tier: Tier,
     /// Number of its Gateways.
     pub gateways: u32,
-    /// Number of those that are on a shared address, and so on all common shards.
-    pub sharing_gateways: u32,
+    /// Number of those that are members of a shared address.
+    pub members: u32,
+    /// Number of its Gateways that are on all common shards whatever its tier is: fronts, and
+    /// members unless the pool is [sharded](Assignments::is_sharded).
+    pub gateways_on_all_shards: u32,
     /// Its traffic on all shards, in thousandths of a core. Connections count as the CPU that is the
     /// same part of a shard's capacity; the larger of the two applies.
     pub traffic: u32,
@@ -48,9 +52,9 @@ pub struct Assignment {
 }
 
 impl Assignment {
-    /// Whether it has a Gateway with an address of its own, which is on `shards`.
-    pub fn has_own_addresses(&self) -> bool {
-        self.gateways > self.sharing_gateways
+    /// Whether it has a Gateway that is on `shards`.
+    pub fn uses_own_shards(&self) -> bool {
+        self.gateways > self.gateways_on_all_shards
     }
 
     /// The load on each of its shards. An idle Gateway counts like a thousandth of a core, and so do
@@ -69,10 +73,14 @@ pub struct Assignments {
     /// Shards that can have Gateways.
     usable: BTreeSet<ShardId>,
     shards_per_gateway: usize,
+    /// See [`Assignments::is_sharded`].
+    is_sharded: bool,
     zones: BTreeMap<ShardId, String>,
     nodes: BTreeMap<ShardId, String>,
     /// Whether a tenant may have two shards in one zone or on one node without need.
     may_be_crowded: bool,
+    /// See [`Assignments::set_capacity`]; 0 until it is known.
+    cpu_millis: u32,
     /// See [`Assignments::set_capacity`].
     table_bytes_per_load: Option<NonZeroU64>,
     tenants: BTreeMap<TenantId, Assignment>,
@@ -127,8 +135,10 @@ impl Assignments {
             .shards
             .iter()
             .copied()
-            .filter(|_| assignment.has_own_addresses());
-        let common = self.common().filter(|_| assignment.sharing_gateways > 0);
+            .filter(|_| assignment.uses_own_shards());
+        let common = self
+            .common()
+            .filter(|_| assignment.gateways_on_all_shards > 0);
         Vec::from_iter(own.chain(common).collect::<BTreeSet<_>>())
     }
 
@@ -188,20 +198,24 @@ impl Assignments {
     }
 
     /// Counts a Gateway. A new tenant has no shards until [`Assignments::set_tier`] or [`Assignments::restore`].
-    pub(crate) fn add_gateway(&mut self, tenant: &TenantId, is_sharing: bool) {
+    pub(crate) fn add_gateway(&mut self, tenant: &TenantId, sharing: Option<&Sharing>) {
         self.tenants.entry(tenant.clone()).or_default();
+        let is_on_all_shards = self.is_on_all_shards(sharing);
         self.change(tenant, |assignment| {
             assignment.gateways += 1;
-            assignment.sharing_gateways += u32::from(is_sharing);
+            assignment.members += u32::from(sharing.and_then(Sharing::front).is_some());
+            assignment.gateways_on_all_shards += u32::from(is_on_all_shards);
         });
         self.changed.insert(tenant.clone());
     }
 
     /// Undoes [`Assignments::add_gateway`].
-    pub(crate) fn remove_gateway(&mut self, tenant: &TenantId, is_sharing: bool) {
+    pub(crate) fn remove_gateway(&mut self, tenant: &TenantId, sharing: Option<&Sharing>) {
+        let is_on_all_shards = self.is_on_all_shards(sharing);
         self.change(tenant, |assignment| {
             assignment.gateways -= 1;
-            assignment.sharing_gateways -= u32::from(is_sharing);
+            assignment.members -= u32::from(sharing.and_then(Sharing::front).is_some());
+            assignment.gateways_on_all_shards -= u32::from(is_on_all_shards);
         });
         self.changed.insert(tenant.clone());
         // Dedicated shards stay reserved. Otherwise, a tenant could move all others by deleting and creating its Gateway.

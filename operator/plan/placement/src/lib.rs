@@ -14,7 +14,8 @@
 //! - A shard drops a moved Gateway only after other shards serve it and receive its traffic. The target ports are the same
 //!   on all shards of the Gateway, including those that join and leave.
 //! - A Gateway is only on shards of its pool, except while it moves from another one.
-//! - All Gateways of a tenant in one pool are on the same shards, except for those on a shared address. A dedicated shard has one tenant.
+//! - All Gateways of a tenant in one pool are on the same shards, except for fronts, and for the members
+//!   of a front that is not sharded. A dedicated shard has one tenant.
 //!
 //! This crate deliberately does not know: sockets (a shard reports a port that it cannot bind), protocols of listeners, clocks.
 

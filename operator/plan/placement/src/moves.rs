@@ -9,6 +9,7 @@
 //! | done | `leaving` is empty; the old shards drop the Gateway | |
 //!
 //! The members of a shared address follow their front: it gets clients on a new shard only after all of them are served there.
+//! In a sharded pool, they move like other Gateways instead, and neither waits for the other.
 //! If the pool changes again during a move, the move continues from the current shards to the new destination.
 //! After a change of leader, moves continue from the committed placements.
 
@@ -64,6 +65,8 @@ pub struct Moves {
     early_reports: BTreeMap<GatewayKey, BTreeSet<ShardId>>,
     /// Reports about placements before this revision are ignored.
     restarted_at: Revision,
+    /// See [`Moves::set_peers`].
+    peers: BTreeSet<ShardId>,
 }
 
 #[derive(Debug, Clone)]
@@ -103,6 +106,7 @@ impl Moves {
             in_progress: BTreeMap::new(),
             early_reports: BTreeMap::new(),
             restarted_at: Revision(0),
+            peers: BTreeSet::new(),
         }
     }
 
@@ -173,6 +177,12 @@ impl Moves {
     /// Sets the Gateways that move before all others, the busiest one last.
     pub fn set_busiest(&mut self, busiest: Vec<GatewayKey>) {
         self.busiest = busiest;
+    }
+
+    /// Sets the shards whose addresses are committed. A member of a sharded front stays on its
+    /// leaving shards until they can pass its connections on to one of these.
+    pub fn set_peers(&mut self, peers: BTreeSet<ShardId>) {
+        self.peers = peers;
     }
 
     /// Forgets all moves.
@@ -384,7 +394,13 @@ impl Moves {
                 continue;
             }
             let is_serving = |shard: &ShardId| current.serving.contains(shard);
+            let is_reachable = || {
+                let mut shards = placement.shards.iter();
+                shards.any(|shard| self.peers.contains(shard))
+                    || !(allocator.is_member(gateway) && allocator.is_sharded(gateway))
+            };
             let next = match current.phase {
+                Phase::Leaving { .. } if !is_reachable() => None,
                 Phase::Joining { .. }
                     if !placement.joining.is_empty()
                         && placement.joining.iter().all(is_serving)

@@ -103,7 +103,7 @@ impl Planner {
             taken.extend(claims(&allocation));
             used_shards.extend(allocation.0.shards.iter().copied());
             let tenant = self.versions.translation().tenant(&gateway);
-            if self.versions.translation().sharing(&gateway).is_none() {
+            if self.translation().sharing(&gateway).is_none() || self.is_sharded_member(&gateway) {
                 let pools = tenants.entry(tenant).or_default();
                 pools
                     .entry(pool.unwrap_or_default())

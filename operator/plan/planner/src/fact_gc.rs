@@ -112,7 +112,8 @@ fn gateway_of(fact: &FactKey) -> Option<&GatewayKey> {
     match fact {
         FactKey::Placement(gateway)
         | FactKey::Binding(gateway, _)
-        | FactKey::GatewaySecret(gateway) => Some(gateway),
+        | FactKey::GatewaySecret(gateway)
+        | FactKey::ShardedFront(gateway) => Some(gateway),
         _ => None,
     }
 }

@@ -36,6 +36,7 @@ impl Planner {
             .cloned()
             .or_else(|| (level < Level::GUESTS).then(limited_guest)?)
             .or_else(|| self.pool_above(level))
+            .or_else(|| self.sharded_pool_above(level))
     }
 
     /// Whether a tenant has a budget or a weight.

@@ -36,6 +36,7 @@ mod pools;
 mod port_release;
 mod reconcile;
 mod shard_zones;
+mod sharded_fronts;
 mod sizes;
 mod tenancy;
 mod tenant_facts;

@@ -52,6 +52,7 @@ impl Planner {
         if self.sizing().is_some() && self.allocator.take_needs_moves() {
             self.moves.plan(&self.allocator);
         }
+        self.read_peers(committed);
         let steps = self.moves.due(&mut self.allocator, now);
         if steps.is_empty() {
             return None;

@@ -52,6 +52,8 @@ pub struct Planner {
     pub(crate) pools: Pools,
     pub(crate) tenancy: Tenancy,
     pub(crate) shard_zones: ShardZones,
+    /// The fronts that have a [`FactKey::ShardedFront`], or must get one.
+    pub(crate) sharded_fronts: BTreeSet<GatewayKey>,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
     /// It has the type of a secret, so that `Debug` hides it.
@@ -86,6 +88,7 @@ impl Planner {
             gc: FactGc::default(),
             moves: Moves::new(moves),
             port_releases: PortReleases::new(),
+            sharded_fronts: BTreeSet::new(),
             adopted: BTreeSet::new(),
             secret_seed: None,
             pools: Pools::new(
@@ -336,6 +339,9 @@ impl Planner {
             pool,
             &kept,
         );
+        if request.sharing.is_some() {
+            self.sync_sharding(committed);
+        }
         let placed = self.allocator.plan(gateway, &request);
         let key = FactKey::Placement(gateway.clone());
         plan.put(committed, &key, &Fact::Placement(placed.placement));
@@ -454,6 +460,7 @@ impl Planner {
             FactKey::TrustBundle(key) => self.versions.translation().refers_to_trust_bundle(key),
             FactKey::PolicyData(key) => self.versions.translation().refers_to_policy_data(key),
             FactKey::GatewaySecret(gateway) => self.needs_secret(gateway),
+            FactKey::ShardedFront(front) => self.passes_on(front),
             FactKey::Tenant(tenant) => self.allocator.has_tenant(tenant),
             FactKey::Guest(gateway, namespace) => {
                 self.tenancy.guests.are_counted_separately
@@ -565,6 +572,7 @@ impl Planner {
                 .or_else(|| adopted.contains(gateway).then(translated))
         });
         self.restore_pools(committed);
+        self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
         self.versions.restore(committed);
         if !self.adopted.is_empty() {

@@ -47,7 +47,8 @@ impl Planner {
         self.versions.needs_secret(gateway)
     }
 
-    /// Plans the addresses at which shards exchange the counts of rate limits, while any Gateway can have one.
+    /// Plans the addresses at which shards reach each other, while any Gateway can have a rate limit,
+    /// or a front is sharded.
     ///
     /// A shard that does not report keeps its address, because it may still serve.
     pub(crate) fn put_peers(
@@ -56,7 +57,7 @@ impl Planner {
         reports: &ShardReports,
         plan: &mut Plan,
     ) {
-        if !self.versions.translation().needs_any_secret() {
+        if !self.versions.translation().needs_any_secret() && self.sharded_fronts.is_empty() {
             if !self.versions.keeps_entries() {
                 delta::remove_fact(committed, &mut plan.delta.facts, &FactKey::Peers);
             }

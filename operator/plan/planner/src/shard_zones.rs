@@ -145,11 +145,12 @@ impl ShardZones {
         let translation = versions.translation();
         for key in std::mem::take(&mut self.outdated) {
             let users = translation.gateways_using(versions.index(), &key);
-            // A member of a shared address gets its clients on the shards of its front.
+            // A member gets its clients on the shards of its front, unless these pass them on.
             let entrances: BTreeSet<GatewayKey> = users
                 .iter()
                 .map(|user| {
                     let front = translation.sharing(user).and_then(Sharing::front);
+                    let front = front.filter(|_| !allocator.is_sharded(user));
                     front.unwrap_or(user).clone()
                 })
                 .collect();

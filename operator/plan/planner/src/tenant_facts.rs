@@ -60,6 +60,8 @@ impl Planner {
         demands: &BTreeMap<TenantId, Demands>,
         plan: &mut Plan,
     ) {
+        self.sync_sharding(committed);
+        self.put_sharded_fronts(committed, plan);
         let (objects, moved) = (
             self.versions.take_changed_tenants(),
             self.versions.take_moved_namespaces(),

@@ -28,6 +28,7 @@ mod ingresses;
 mod policies;
 mod pools;
 mod shard_zones;
+mod sharded_fronts;
 mod sizes;
 mod specs;
 mod telemetry;

@@ -139,7 +139,7 @@ pub(crate) fn measure<'a>(reports: &'a ShardReports, assignments: &'a Assignment
     };
     let mut bytes_on_all = 0;
     for (tenant, assignment) in assignments.tenants() {
-        if assignment.tier == Tier::Shared || !assignment.has_own_addresses() {
+        if assignment.tier == Tier::Shared || !assignment.uses_own_shards() {
             bytes_on_all += assignment.table_bytes;
             continue;
         }
@@ -175,11 +175,12 @@ fn measure_traffic<'a>(
         connections: f64::from(report.connections_percent) / 100.0,
         memory: 0.0,
     };
-    let open: f64 = report
+    let of_tenants: f64 = report
         .tenants
         .iter()
         .map(|usage| f64::from(usage.connections))
         .sum();
+    let open = of_tenants.max(report.connections.unwrap_or(0).into());
     let mut tenants: BTreeMap<&TenantId, TenantLoad> = BTreeMap::new();
     for usage in &*report.tenants {
         let demand = Demand {
@@ -192,6 +193,10 @@ fn measure_traffic<'a>(
         let gateway_owner = assignments
             .gateway_tenant_of_guest
             .get(&(shard, usage.tenant.clone()));
+        // Passing on counts for the pool. More shards for the tenant would not relieve this one.
+        if gateway_owner.is_none() && assignments.only_passes_on(shard, &usage.tenant) {
+            continue;
+        }
         let is_own_shard = || {
             let own = assignments.tenants().get(&usage.tenant);
             own.is_some_and(|own| own.shards.contains(&shard))

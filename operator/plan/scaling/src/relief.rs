@@ -104,10 +104,10 @@ fn relieve(
         if moves.len() == MOVES_MAX || totals[&from][resource] <= target {
             return;
         }
-        // The traffic of a shared address would stay on the shard.
+        // The traffic of a Gateway that is on all shards would stay on this one.
         let assignment = assignments.tenants().get(*tenant).filter(|assignment| {
             assignment.tier == Tier::Shuffle
-                && assignment.sharing_gateways == 0
+                && assignment.gateways_on_all_shards == 0
                 && assignment.shards.contains(&from)
         });
         let Some(assignment) =

@@ -99,7 +99,7 @@ impl Widening {
             assignments.set_traffic(&tenant, history.traffic as u32);
 
             let is_on_all_common_shards = assignment.tier == Tier::Shared
-                || assignment.sharing_gateways > 0 && !assignment.has_own_addresses();
+                || assignment.gateways_on_all_shards > 0 && !assignment.uses_own_shards();
             let shards = if is_on_all_common_shards {
                 common
             } else {

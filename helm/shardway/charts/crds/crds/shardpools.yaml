@@ -410,6 +410,18 @@ spec:
                 maximum: 1000.0
                 minimum: 1.0
                 type: integer
+              sharedAddress:
+                description: Settings of the shared addresses in this pool.
+                nullable: true
+                properties:
+                  sharded:
+                    description: |-
+                      Whether a Gateway on a shared address runs only on the shards of its tenant. The other shards
+                      then pass its connections on to these. Default: false, so it runs on all common shards. A
+                      change takes effect under traffic. It needs format level 5.
+                    nullable: true
+                    type: boolean
+                type: object
               staleEndpointsWaitSeconds:
                 description: |-
                   Longest time for which updates, scale-ins and drains wait for a Gateway whose EndpointSlices cannot be written, in seconds, at least

@@ -35,6 +35,11 @@ impl ShardPool {
         (self.spec["http3"] == "Allowed").then(|| seconds.unwrap_or(default).clamp(1, 600) as u16)
     }
 
+    /// `sharedAddress.sharded`.
+    pub fn has_sharded_fronts(&self) -> bool {
+        self.spec["sharedAddress"]["sharded"] == true
+    }
+
     /// `externalAuthHeaders`, if it is set.
     pub fn external_auth_headers(&self) -> Option<api_pool::ExternalAuthHeaders> {
         serde::Deserialize::deserialize(self.spec.get("externalAuthHeaders")?).ok()

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, PortKey, ShardId};
 use api_snapshot::facts::{Binding, Placement};
-use api_snapshot::tenancy::{Sharing, Tier};
+use api_snapshot::tenancy::Tier;
 
 use super::Allocator;
 use super::allocation::Allocation;
+use super::fronts::shards_of_member;
 use crate::rendezvous::by_weight;
 
 /// The first step of a move.
@@ -26,30 +27,6 @@ impl Allocator {
         let own = std::mem::take(&mut self.needs_moves);
         self.pools_mut()
             .fold(own, |any, pool| pool.take_needs_moves() | any)
-    }
-
-    /// Whether a Gateway is a member of a shared address.
-    pub(crate) fn is_member(&self, gateway: &GatewayKey) -> bool {
-        self.unreleased(gateway)
-            .is_some_and(|allocation| allocation.front().is_some())
-    }
-
-    /// The members that are not on the shards of this front. Cost: O(Gateways) for a front, otherwise O(1).
-    pub(crate) fn misplaced_members<'a>(
-        &'a self,
-        front: &'a GatewayKey,
-    ) -> impl Iterator<Item = &'a GatewayKey> {
-        let allocation = self
-            .unreleased(front)
-            .filter(|of| of.sharing == Some(Sharing::Front));
-        allocation.into_iter().flat_map(move |of_front| {
-            let members = self.allocations.iter().filter(move |(_, of)| {
-                !of.is_released
-                    && of.front() == Some(front)
-                    && (!of.joining.is_empty() || of.shards != shards_of_member(of_front, of))
-            });
-            members.map(|(member, _)| member)
-        })
     }
 
     /// Gateways that are moving or must move. Cost: O(Gateways, pool).
@@ -120,7 +97,7 @@ impl Allocator {
         let Some(pool) = self.pool(allocation.pool) else {
             return allocation.shards.clone();
         };
-        if allocation.sharing.is_some() {
+        if pool.is_on_all_shards(allocation.sharing.as_ref()) {
             let front = allocation.front().and_then(|front| self.unreleased(front));
             return front.map_or_else(
                 || pool.common().collect(),
@@ -214,14 +191,4 @@ impl Allocator {
         }
         changed
     }
-}
-
-/// A member must be wherever clients can reach its front. But it does not move to a shard that the front leaves: if that shard is lost, the
-/// front would wait for the member forever.
-fn shards_of_member(front: &Allocation, member: &Allocation) -> Vec<ShardId> {
-    let mut shards = front.all_shards();
-    shards.retain(|shard| {
-        member.shards.is_empty() || member.shards.contains(shard) || !front.leaving.contains(shard)
-    });
-    shards
 }

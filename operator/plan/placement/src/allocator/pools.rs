@@ -125,6 +125,8 @@ impl Allocator {
             || allocation.sharing != request.sharing
             || allocation.pool != pool;
         if is_changed {
+            self.roles.remove(gateway, allocation.sharing.as_ref());
+            self.roles.insert(gateway, request.sharing.as_ref());
             self.move_count_to(allocation, pool, &request.tenant, request.sharing.clone());
         }
         self.pool_mut(pool).set_tier(&request.tenant, request.tier);
@@ -140,10 +142,10 @@ impl Allocator {
         tenant: &TenantId,
         sharing: Option<Sharing>,
     ) {
-        self.pool_mut(pool).add_gateway(tenant, sharing.is_some());
+        self.pool_mut(pool).add_gateway(tenant, sharing.as_ref());
         if let Some(before) = allocation.tenant.replace(tenant.clone()) {
             let former_pool = self.pool_mut(allocation.pool);
-            former_pool.remove_gateway(&before, allocation.sharing.is_some());
+            former_pool.remove_gateway(&before, allocation.sharing.as_ref());
             if allocation.pool != pool {
                 former_pool.release_if_unused(&before);
             }
@@ -152,12 +154,14 @@ impl Allocator {
         self.needs_moves |= !allocation.shards.is_empty();
     }
 
-    /// Makes the members of a front count for its pool. Cost: O(Gateways).
+    /// Makes the members of a front count for its pool. Cost: O(members).
     fn count_members_for(&mut self, front: &GatewayKey, pool: PoolNumber) {
-        let members = self.allocations.extract_if(.., |_, member| {
-            member.pool != pool && member.front() == Some(front)
-        });
-        for (key, mut member) in members.collect::<Vec<_>>() {
+        let members = self.roles.members_of(front);
+        let elsewhere = members.filter(|member| self.pool_of(member) != Some(pool));
+        for key in elsewhere.cloned().collect::<Vec<_>>() {
+            let Some(mut member) = self.allocations.remove(&key) else {
+                continue;
+            };
             if let Some(tenant) = member.tenant.clone() {
                 let before = self
                     .pool(member.pool)

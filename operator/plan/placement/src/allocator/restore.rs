@@ -97,12 +97,13 @@ impl Allocator {
             let shards = allocation.joining.iter().chain(&allocation.shards).copied();
             let number = shards.clone().next().map(ShardId::pool).unwrap_or_default();
             let pool = self.pool_mut(number);
-            pool.add_gateway(&tenant, sharing.is_some());
+            pool.add_gateway(&tenant, sharing.as_ref());
             // Earlier versions committed no facts for tenants.
             let shards = shards.filter(|shard| shard.pool() == number);
             let shards: Vec<ShardId> = shards.take(pool.shards_per_gateway()).collect();
             pool.restore(&tenant, Tier::Shuffle, &shards);
             allocation.pool = number;
+            self.roles.insert(&gateway, sharing.as_ref());
             (allocation.tenant, allocation.sharing) = (Some(tenant), sharing);
             if let Some(address) = allocation.address {
                 self.occupancy.reserve_address(address, &gateway);

@@ -87,6 +87,7 @@ impl Assignments {
     /// Sets the capacity of a shard, so that tables count for their part of it. `table_bytes_max` is
     /// `None` without a limit of memory. Cost of a change: O(tenants).
     pub fn set_capacity(&mut self, cpu_millis: u32, table_bytes_max: Option<u64>) {
+        self.cpu_millis = cpu_millis;
         let unit =
             table_bytes_max.and_then(|bytes| NonZeroU64::new(bytes / u64::from(cpu_millis.max(1))));
         if std::mem::replace(&mut self.table_bytes_per_load, unit) == unit {

@@ -45,7 +45,7 @@ impl Assignments {
             return 0;
         }
         let is_in_one_zone = |assignment: &&Assignment| match &assignment.shards[..] {
-            [first, others @ ..] if !others.is_empty() && assignment.has_own_addresses() => {
+            [first, others @ ..] if !others.is_empty() && assignment.uses_own_shards() => {
                 self.crowding(*first, others).in_zone == others.len()
             }
             _ => false,
@@ -104,7 +104,7 @@ impl Assignments {
 
     fn better_place(&self, tenant: &TenantId) -> Option<TenantMove> {
         let assignment = self.tenants.get(tenant)?;
-        if assignment.tier == Tier::Shared || !assignment.has_own_addresses() {
+        if assignment.tier == Tier::Shared || !assignment.uses_own_shards() {
             return None;
         }
         let shards = &assignment.shards;

@@ -14,7 +14,7 @@ fn tenant(number: u32) -> TenantId {
 
 fn with_tenants(mut pool: Assignments, count: u32) -> Assignments {
     for tenant in (0..count).map(tenant) {
-        pool.add_gateway(&tenant, false);
+        pool.add_gateway(&tenant, None);
         pool.set_tier(&tenant, Tier::Shuffle);
     }
     pool
@@ -90,7 +90,7 @@ fn dedicated_shards_need_room_and_stay_reserved() {
     pool.set_pool(first(4), 2);
     assert_eq!(pool.blast_radii()[&tenant(0)], BlastRadius::default());
     pool.take_needs_moves();
-    pool.remove_gateway(&tenant(0), false);
+    pool.remove_gateway(&tenant(0), None);
     assert!(!pool.take_needs_moves());
     pool.set_tier(&tenant(0), Tier::Shuffle);
     assert_eq!((pool.common().count(), pool.tenants.len()), (4, 4));

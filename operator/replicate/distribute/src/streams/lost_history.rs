@@ -22,6 +22,8 @@ pub struct LostShard {
     pub shard: ShardId,
     /// Its bindings that have addresses, as facts.
     pub bindings: Vec<Op>,
+    /// The Gateways that it serves.
+    pub gateways: Vec<api::GatewayKey>,
 }
 
 /// How a shard's revisions relate to those of this replica.
@@ -78,9 +80,12 @@ impl Streams {
         let waiting = waiting.filter_map(|(shard, _)| {
             let (hello, _) = self.unanswered.get(shard)?;
             let bindings = ops_from_wire(hello.bindings.clone());
+            let served = hello.gateways.iter();
+            let gateways = served.filter_map(|served| gateway_key(served.gateway.clone()).ok());
             Some(LostShard {
                 shard: *shard,
                 bindings,
+                gateways: gateways.collect(),
             })
         });
         waiting.collect()

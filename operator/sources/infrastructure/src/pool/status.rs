@@ -156,7 +156,9 @@ pub(crate) fn status(facts: Facts<'_>, now: &Time) -> ShardPoolStatus {
         condition(types::PROGRESSING, progress),
         condition(types::SCALING_LIMITED, scaling_limited(size)),
     ];
-    conditions.extend(degraded(writes.failed).map(|content| condition(types::DEGRADED, content)));
+    let unapplied = || Some((true, Reason::UnsupportedValue, size?.unapplied.clone()?));
+    let defect = degraded(writes.failed).or_else(unapplied);
+    conditions.extend(defect.map(|content| condition(types::DEGRADED, content)));
     ShardPoolStatus {
         observed_generation,
         replicas,

@@ -87,6 +87,35 @@ fn policies_monitoring_and_protected_names_cover_pools_that_the_values_lack() {
 }
 
 #[test]
+fn all_pools_can_be_sharded_and_only_shards_reach_their_peer_port() {
+    let Some(helm) = helm() else { return };
+    let values = [
+        "--set=sharedAddress.sharded=true",
+        "--set=pools[0].name=inner",
+    ];
+    let all = objects(&helm, &values);
+    for pool in ["default", "inner"] {
+        let spec = &named(&all, "ShardPool", pool)["spec"];
+        assert_eq!(spec["sharedAddress"], json!({"sharded": true}));
+    }
+    for policy in ["shardway-shard", "shardway-pools"] {
+        let rules = named(&all, "NetworkPolicy", policy)["spec"]["ingress"].as_array();
+        let rules: Vec<_> = rules
+            .unwrap()
+            .iter()
+            .filter(|rule| allows(rule, 7001))
+            .collect();
+        assert_eq!(rules.len(), 1);
+        let labels = &rules[0]["from"][0]["podSelector"]["matchLabels"];
+        assert_eq!(labels["app.kubernetes.io/name"], "shardway-shard");
+        for protocol in ["TCP", "UDP"] {
+            let port = json!({"port": 7001, "protocol": protocol});
+            assert!(rules[0]["ports"].as_array().unwrap().contains(&port));
+        }
+    }
+}
+
+#[test]
 fn the_operator_may_write_guards_only_if_they_are_enabled_and_only_in_its_namespace() {
     let Some(helm) = helm() else { return };
     for (value, name, resource) in [

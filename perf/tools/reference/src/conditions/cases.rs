@@ -793,6 +793,9 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 .fix("Change `appProtocol`, or create a BackendTLSPolicy for the Service."),
         ],
         Reason::UnsupportedValue => vec![
+            yes(types::DEGRADED, "ShardPool",
+                "`sharedAddress.sharded` needs a higher format level, and has no effect yet.")
+                .fix("`shardway status` says why the level is not raised."),
             no(types::ACCEPTED, "route",
                 "The route cannot be read, uses an unsupported feature, or has no valid rule and \
                  no earlier version to fall back to. The message says whether the last valid \

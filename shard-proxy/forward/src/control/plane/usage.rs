@@ -152,14 +152,15 @@ impl DataPlane {
             length: elapsed,
             id: unix_micros(),
         };
-        let config = &self.config;
+        let (config, connections) = (&self.config, self.load().connections);
         let mut usage = ShardUsage {
             cpu_millis: period.per_sec(cpu.as_millis() as u64),
             cpu_millis_max: config
                 .cpu_millis_max
                 .unwrap_or(u32::MAX)
                 .min(1000 * config.workers as u32),
-            connections_percent: (100 * self.load().connections / self.shares.max() as u64) as u32,
+            connections_percent: (100 * connections / self.shares.max() as u64) as u32,
+            connections: Some(connections as u32),
             memory_percent: config.memory.map_or(0, |limit| {
                 (100 * (limit.used_bytes)() / limit.max_bytes.max(1)) as u32
             }),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api_snapshot::tenancy::Sharing;
 use operator_placement::{Resource, Shortage};
 
 use super::*;
@@ -50,11 +51,20 @@ impl Site {
     }
 
     fn add(&mut self, number: u32, tier: Tier) {
+        self.add_with_role(number, tier, None);
+    }
+
+    fn add_member(&mut self, number: u32) {
+        let front = GatewayKey::new("system", "front");
+        self.add_with_role(number, Tier::Shuffle, Some(Sharing::Member(front)));
+    }
+
+    fn add_with_role(&mut self, number: u32, tier: Tier, sharing: Option<Sharing>) {
         let request = Request {
             pool: Some(POOL),
             tenant: named(number),
             tier,
-            sharing: None,
+            sharing,
             address: AddressRequest::Any,
             ports: BTreeSet::new(),
         };
@@ -326,4 +336,47 @@ fn a_pool_without_gateways_has_no_shards_until_its_first_one() {
     site.run(1);
     assert_eq!(site.scaler.size.shards, 2);
     site.assert_no_move_for(600);
+}
+
+#[test]
+fn a_member_of_a_sharded_front_gets_more_shards_as_other_gateways_do() {
+    let mut site = Site::new(8, None);
+    site.allocator.pool_mut(POOL).set_sharded(true);
+    site.add_member(0);
+    site.load(0, Resource::Cpu, 1900);
+    site.run(30);
+    assert_eq!(site.shards(0).len(), 4);
+}
+
+#[test]
+fn a_busy_member_has_enough_shards_before_it_leaves_the_others() {
+    let mut site = Site::new(8, None);
+    (0..2).for_each(|number| site.add_member(number));
+    site.run(1);
+    let pool = site.allocator.pool_mut(POOL);
+    pool.set_traffic(&named(0), 2900);
+    pool.widen_members(0.6, 8);
+    pool.set_sharded(true);
+    assert_eq!([0, 1].map(|number| site.shards(number).len()), [5, 2]);
+}
+
+#[test]
+fn what_a_shard_passes_on_counts_for_the_pool_and_for_no_tenant() {
+    let mut site = Site::new(4, None);
+    site.allocator.pool_mut(POOL).set_sharded(true);
+    site.add_member(0);
+    site.load(0, Resource::Connections, 200);
+    let own = site.shards(0)[0];
+    let entry = POOL.shards(4).find(|shard| !site.shards(0).contains(shard));
+    let report = Arc::new(ShardUsage {
+        connections_percent: 90,
+        connections: Some(900),
+        ..site.report(own)
+    });
+    let reports = [own, entry.unwrap()].map(|shard| (shard, Arc::clone(&report)));
+    let reports = reports.into();
+    let loads = crate::demand::measure(&reports, site.pool());
+    assert!(loads.values().all(|load| load.total.connections > 0.89));
+    assert!(loads[&entry.unwrap()].tenants.is_empty());
+    assert!(loads[&own].tenants[&named(0)].all.connections < 0.11);
 }

@@ -155,7 +155,7 @@ async fn an_additional_pool_has_its_own_numbers_labels_image_and_guards() {
             _ => {}
         }
     }
-    let range = json!({"port": 2000, "endPort": 7001, "protocol": "TCP"});
+    let range = json!({"port": 2000, "endPort": 7000, "protocol": "TCP"});
     assert_eq!(site.rules(RANGES)[0]["ports"][0], range);
     assert_eq!(
         site.rules(LIST),
