@@ -2,6 +2,7 @@
 
 use std::borrow::{Borrow, Cow};
 use std::cmp::Ordering;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use minicbor::encode::Write;
@@ -45,6 +46,12 @@ impl EntrySet {
     /// Entries in canonical order.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         self.entries.iter().map(Entry::parts)
+    }
+
+    /// The entries with keys after `key`, in canonical order.
+    pub fn iter_after<'a>(&'a self, key: &'a [u8]) -> impl Iterator<Item = (&'a [u8], &'a [u8])> {
+        let after = (Bound::Excluded(key), Bound::Unbounded);
+        self.entries.range::<_, [u8]>(after).map(Entry::parts)
     }
 
     /// The operations that write all entries to an empty set, in canonical order.

@@ -45,6 +45,9 @@ pub struct Shard<P: Plane> {
     /// Resync requests on this stream without an answer yet: Gateways, and (`None`) the facts.
     resyncs_open: HashSet<Option<GatewayKey>>,
     parts: Parts,
+    /// From the welcome of a stream until its first facts: the members of shared addresses that it has dropped. They stay
+    /// until the shard has the directory that says where they are now, because a wildcard could get their requests.
+    moved_members: Option<Vec<GatewayKey>>,
     synced: bool,
     resyncs: u64,
 }
@@ -117,6 +120,7 @@ impl<P: Plane> Shard<P> {
             served: ServedGateways::default(),
             resyncs_open: HashSet::new(),
             parts: Parts::default(),
+            moved_members: None,
             synced: false,
             resyncs: 0,
         }
@@ -189,6 +193,7 @@ impl<P: Plane> Shard<P> {
         self.gateways.retain(|_, state| state.serves);
         self.resyncs_open.clear();
         self.parts = Parts::default();
+        self.moved_members = None;
     }
 
     /// The current status. Cost: O(1).
@@ -238,16 +243,25 @@ impl<P: Plane> Shard<P> {
 
     async fn apply(&mut self, message: ToShard, outcome: &mut Outcome) -> Result<(), WireError> {
         let traceparent = message.traceparent;
+        if !matches!(
+            message.message,
+            Some(to_shard::Message::Facts(_) | to_shard::Message::Drop(_))
+        ) {
+            self.drop_moved_members(outcome).await;
+        }
         match message.message {
             Some(to_shard::Message::Facts(part)) => {
                 if let Some(message) = self.parts.facts(part) {
+                    let revision = Revision(message.revision);
                     let facts = CommittedFacts {
                         base: message.base.map(Revision),
-                        revision: Revision(message.revision),
+                        revision,
                         hash: set_hash(&message.hash)?,
                         ops: ops_from_wire(message.ops),
                     };
-                    self.facts(facts, outcome).await;
+                    if self.facts(facts, outcome).await && message.acknowledge {
+                        outcome.answers.push(outbound::facts_applied(revision));
+                    }
                 }
             }
             Some(to_shard::Message::Prepare(part)) => {
@@ -271,11 +285,19 @@ impl<P: Plane> Shard<P> {
                 activated.instrument(span).await;
             }
             Some(to_shard::Message::Drop(message)) => {
-                self.drop_gateway(gateway_key(message.gateway)?, outcome)
-                    .await;
+                let gateway = gateway_key(message.gateway)?;
+                let state = self.gateways.get(&gateway);
+                let front = state.and_then(GatewayState::front);
+                match &mut self.moved_members {
+                    Some(moved) if front.is_some_and(|front| *front != gateway) => {
+                        moved.push(gateway);
+                    }
+                    Some(_) | None => self.drop_gateway(gateway, outcome).await,
+                }
             }
             Some(to_shard::Message::Welcome(message)) => {
                 self.welcome(Epoch(message.epoch), outcome);
+                self.moved_members = Some(Vec::new());
             }
             Some(to_shard::Message::Synced(_)) => self.synced = true,
             Some(to_shard::Message::Heartbeat(_)) => {} // the client uses it
@@ -307,6 +329,13 @@ impl<P: Plane> Shard<P> {
             }
         }
         outcome.changes.push(DiskChange::Epoch(epoch));
+    }
+
+    async fn drop_moved_members(&mut self, outcome: &mut Outcome) {
+        for member in self.moved_members.take().unwrap_or_default() {
+            api_progress::beat();
+            self.drop_gateway(member, outcome).await;
+        }
     }
 
     async fn drop_gateway(&mut self, key: GatewayKey, outcome: &mut Outcome) {

@@ -330,6 +330,13 @@ impl Moves {
             }
         }
         for step in &steps {
+            // A member has no endpoints to write. Instead, the report about its new placement
+            // comes only when the shards of a sharded front no longer use its leaving shards.
+            if allocator.is_member(&step.gateway)
+                && let Some(current) = self.in_progress.get_mut(&step.gateway)
+            {
+                current.serving.clear();
+            }
             self.queue.extend(
                 allocator,
                 allocator.misplaced_members(&step.gateway).cloned(),

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::RoutingSnapshot;
 use api_telemetry::metrics::{Sink, Source};
-use api_wire::delivery::{self, FromShard, ToShard};
+use api_wire::delivery::{self, FromShard};
 use parking_lot::RwLock;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::event::{AppliedEvent, Event, RolloutReport};
 use crate::metrics::Metrics;
-use crate::streams::LostShard;
+use crate::streams::{Batch, LostShard};
 use crate::view::{ShardView, ShardViews};
 use task::Task;
 
@@ -44,7 +44,7 @@ pub(crate) enum Input {
         shard: ShardId,
         session: u64,
         hello: delivery::Hello,
-        out: mpsc::Sender<Vec<ToShard>>,
+        out: mpsc::Sender<Batch>,
     },
     Message {
         shard: ShardId,

@@ -1,5 +1,6 @@
 //! Data that the parts of this crate exchange: applied entries, events of shards, reports of the rollout.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub enum Event {
     Prepared(ShardId, GatewayKey, Revision),
     /// A shard serves a revision.
     Acknowledged(ShardId, GatewayKey, Revision),
+    /// A shard has the directories of its sharded fronts, as they are at this index of the log.
+    Directories(ShardId, Revision),
     /// A shard needs more time to prepare a revision.
     Busy(ShardId, GatewayKey, Revision, Duration),
     /// A shard cannot serve a revision.
@@ -149,6 +152,30 @@ pub struct GatewayShards {
     pub leaving: Vec<ShardId>,
     /// Both, and the joining shards, in ascending order.
     pub all: Vec<ShardId>,
+}
+
+/// What one entry changes in the directories of sharded fronts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DirectoryUpdate {
+    /// The fronts whose shards must acknowledge the entry, each with its changed facts.
+    pub ops: BTreeMap<GatewayKey, Vec<Op>>,
+    /// Gateways that have left a directory. Those that have entered another one are in `members`.
+    pub unlisted: Vec<GatewayKey>,
+    /// The members that must wait for the entry.
+    pub members: BTreeMap<GatewayKey, MemberUpdate>,
+    /// Fronts that are no longer sharded.
+    pub ended: Vec<GatewayKey>,
+}
+
+/// What one entry changes about a member of a sharded front.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MemberUpdate {
+    /// Its front.
+    pub front: GatewayKey,
+    /// Whether the entry activates a revision with other names.
+    pub has_new_names: bool,
+    /// Whether its placement has changed, or is listed for the first time.
+    pub has_new_shards: bool,
 }
 
 /// The placements among operations on facts. A removed placement has no shards.

@@ -12,7 +12,10 @@ use api_snapshot::{Activation, Applied, RoutingSnapshot};
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
-use crate::event::{AppliedEvent, Event, RolloutReport, all_placements, placements};
+use crate::directory::{is_sharded, listed_members};
+use crate::event::{
+    AppliedEvent, DirectoryUpdate, Event, RolloutReport, all_placements, placements,
+};
 use crate::metrics::Metrics;
 use crate::propagation::Propagation;
 use crate::rollout::{Effect, Rollout};
@@ -73,7 +76,13 @@ impl Leader {
         // A copy, because Raft's thread would wait for the lock.
         let snapshot = self.snapshot.read().clone();
         self.restored = snapshot.revision();
+        for (member, front) in listed_members(&snapshot) {
+            self.rollout.restored_member(member, &front, self.restored);
+        }
         for (gateway, chain) in snapshot.gateways() {
+            if is_sharded(&snapshot, gateway) {
+                self.rollout.restored_front(gateway, self.restored);
+            }
             self.rollout.restored(gateway, chain.active(), now);
             self.rollout
                 .staged(gateway, Stage::of(snapshot.facts(), gateway), now);
@@ -101,12 +110,19 @@ impl Leader {
             .collect()
     }
 
-    /// Processes an applied entry.
-    pub(crate) async fn applied(&mut self, event: &AppliedEvent, now: Duration) {
+    /// Processes an applied entry, with what it has changed in directories.
+    pub(crate) async fn applied(
+        &mut self,
+        event: &AppliedEvent,
+        directories: &DirectoryUpdate,
+        now: Duration,
+    ) {
         if event.index <= self.restored {
             return;
         }
-        let mut effects = Vec::new();
+        let mut effects = self
+            .rollout
+            .directories_changed(directories, event.index, now);
         match &event.applied {
             Applied::Committed {
                 facts,
@@ -190,6 +206,9 @@ impl Leader {
                     span.in_scope(|| tracing::debug!("shard serves the revision"));
                 }
                 self.rollout.acknowledged(shard, &gateway, revision, now)
+            }
+            Event::Directories(shard, revision) => {
+                self.rollout.directories_acknowledged(shard, revision, now)
             }
             Event::Busy(_, gateway, revision, by) => {
                 self.rollout.busy(&gateway, revision, by, now);

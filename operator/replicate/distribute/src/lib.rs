@@ -16,6 +16,9 @@
 //! - A shard receives either contiguous deltas of a Gateway, or all its entries. It receives the facts that a revision
 //!   refers to before that revision.
 //! - A shard receives only Gateways that are placed on it, and only facts that these refer to.
+//! - A shard receives the directory of a sharded front before that front or one of its members.
+//! - A member's new names are propagated, and its leaving shards stop, only after every live, unfenced shard of its front
+//!   has that directory.
 //! - `Activate` is proposed only for a revision that every live, unfenced shard of the Gateway has prepared.
 //! - A stream begins, and a full Gateway is sent, from a snapshot whose entries this task has all processed. So no entry is
 //!   skipped.
@@ -29,6 +32,7 @@
 //!
 //! It deliberately does not know: manifests, conditions, how shards serve requests.
 
+mod directory;
 mod distributor;
 mod event;
 mod grpc;

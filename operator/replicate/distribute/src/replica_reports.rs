@@ -31,6 +31,7 @@ pub(crate) struct ReplicaReports {
 #[derive(Debug, Default)]
 struct ShardReport {
     gateways: BTreeMap<GatewayKey, GatewayReport>,
+    directories: Option<Revision>,
     load: Option<ShardLoad>,
 }
 
@@ -85,6 +86,12 @@ impl ReplicaReports {
             Event::Load(shard, load) => {
                 if let Some(report) = self.report_mut(replica, *shard) {
                     report.load = Some(load.clone());
+                }
+                *shard
+            }
+            Event::Directories(shard, revision) => {
+                if let Some(report) = self.report_mut(replica, *shard) {
+                    report.directories = report.directories.max(Some(*revision));
                 }
                 *shard
             }
@@ -205,7 +212,12 @@ impl ShardReport {
         let gateways = gateways.flat_map(|(key, report)| report.events(shard, key, Revision(0)));
         let load = self.load.clone().map(|load| Event::Load(shard, load));
         let connected = [Event::Connected(shard)].into_iter();
-        connected.chain(gateways).chain(load).collect()
+        let directories = self.directories.map(|at| Event::Directories(shard, at));
+        connected
+            .chain(directories)
+            .chain(gateways)
+            .chain(load)
+            .collect()
     }
 }
 

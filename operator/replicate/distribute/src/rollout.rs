@@ -24,9 +24,12 @@
 //! While a Gateway moves, the rollout also waits for its joining and leaving shards, unless they refuse. They do not count
 //! as its shards in reports.
 //!
+//! The members of a sharded front also wait for the shards of that front; see the module `directory`.
+//!
 //! For [`RECONNECT_WITHIN`] after the start, shards that have not connected yet count as live. Otherwise the first shard that
 //! connects would decide without the others.
 
+mod directory;
 mod endpoints;
 mod fence;
 mod progress;
@@ -71,6 +74,7 @@ pub struct Rollout {
     unchecked: VecDeque<GatewayKey>,
     fenced: BTreeSet<ShardId>,
     endpoints: endpoints::Endpoints,
+    directories: directory::Directories,
 }
 
 impl Rollout {
@@ -86,6 +90,7 @@ impl Rollout {
             unchecked: VecDeque::new(),
             fenced: BTreeSet::new(),
             endpoints: endpoints::Endpoints::default(),
+            directories: directory::Directories::default(),
         }
     }
 
@@ -186,6 +191,7 @@ impl Rollout {
             return Vec::new();
         };
         progress.activate(revision, now + self.deadline);
+        self.directories.activated(gateway);
         if !(gone && progress.committed <= revision) {
             return self.advance(gateway, now);
         }
@@ -204,7 +210,10 @@ impl Rollout {
         }
         self.note_change(gateway);
         let reports = [report].into_iter().chain(moving);
-        reports.map(Effect::Report).collect()
+        let mut effects: Vec<Effect> = reports.map(Effect::Report).collect();
+        // The moves of members do not wait for a front that is gone.
+        effects.extend(self.advance_all(self.directories.waiting_for(gateway), now));
+        effects
     }
 
     /// A shard's stream is open. Its state follows as separate events.
@@ -215,6 +224,8 @@ impl Rollout {
         self.seen.insert(shard);
         self.fenced.remove(&shard);
         let deadline = now + self.deadline;
+        self.directories.reset_shard(shard);
+        self.directories.extend_deadlines(deadline);
         for (gateway, progress) in &mut self.gateways {
             if progress.reset_shard(shard) {
                 progress.deadlines.extend(deadline);
@@ -228,16 +239,14 @@ impl Rollout {
         self.live.remove(&shard);
         self.endpoints.heard_at.remove(&shard);
         self.fenced.remove(&shard);
+        self.directories.reset_shard(shard);
         let mut affected = Vec::new();
         for (gateway, progress) in &mut self.gateways {
             if progress.reset_shard(shard) {
                 affected.push(gateway.clone());
             }
         }
-        affected
-            .iter()
-            .flat_map(|gateway| self.advance(gateway, now))
-            .collect()
+        self.advance_all(affected, now)
     }
 
     /// A shard has built the table of a revision and bound its sockets.
@@ -327,6 +336,7 @@ impl Rollout {
                 effects.extend(self.advance(gateway, now));
             }
         }
+        effects.extend(self.check_directories(now));
         effects
     }
 
@@ -342,9 +352,21 @@ impl Rollout {
             .collect()
     }
 
+    fn advance_all(
+        &mut self,
+        gateways: impl IntoIterator<Item = GatewayKey>,
+        now: Duration,
+    ) -> Vec<Effect> {
+        let gateways = gateways.into_iter();
+        gateways
+            .flat_map(|gateway| self.advance(&gateway, now))
+            .collect()
+    }
+
     /// Continues the rollout of a Gateway as far as the answers of its shards allow.
     fn advance(&mut self, gateway: &GatewayKey, now: Duration) -> Vec<Effect> {
         let mut effects = Vec::new();
+        let gate = self.gate(gateway);
         let awaited = self.gateways.get(gateway);
         let awaited = awaited.map_or_else(Vec::new, |progress| self.awaited_shards(progress));
         if let Some(progress) = self.gateways.get_mut(gateway) {
@@ -355,12 +377,16 @@ impl Rollout {
                 let activate = progress.next_activation(&awaited);
                 effects.extend(activate.map(|at| Effect::Activate(gateway.clone(), at)));
                 let deadline = now + self.deadline;
-                reports.extend(progress.report_propagation(gateway, &awaited, now, deadline));
+                reports
+                    .extend(progress.report_propagation(gateway, &awaited, &gate, now, deadline));
             }
-            reports.extend(progress.report_move(gateway));
+            if !gate.holds_move {
+                reports.extend(progress.report_move(gateway));
+            }
             effects.extend(reports.into_iter().map(Effect::Report));
         }
         self.note_change(gateway);
+        effects.extend(self.advance_directory(gateway, now));
         effects
     }
 

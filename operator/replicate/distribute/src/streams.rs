@@ -7,6 +7,7 @@
 //! the snapshot contains. The next delta then continues without a gap. They also wait for the first complete
 //! commit, which sets the epoch ([`Epoch::NONE`]): an earlier state is incomplete, and shards would drop their routes.
 
+mod batch;
 mod connect;
 mod inbound;
 mod lost_history;
@@ -21,14 +22,18 @@ use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::stage::Stage;
-use api_snapshot::{Activation, Applied, Epoch, GatewayDelta, Level, Op, Origin, RoutingSnapshot};
+use api_snapshot::{
+    Activation, Applied, Epoch, FactKey, GatewayDelta, Level, Op, Origin, RoutingSnapshot, encode,
+};
 use api_wire::delivery::{self, ToShard};
 use parking_lot::RwLock;
 use tokio::sync::mpsc::error::TrySendError;
 
-use crate::event::{AppliedEvent, Event, placements};
+use crate::directory::Directories;
+use crate::event::{AppliedEvent, DirectoryUpdate, Event, placements};
 use crate::interest::{Change, FactBytes, Interest};
 use crate::metrics::Metrics;
+pub(crate) use batch::Batch;
 pub use lost_history::LostShard;
 use resync_queue::ResyncQueue;
 use stream::Stream;
@@ -37,12 +42,15 @@ use stream::Stream;
 const MISSED_AFTER: Duration = Duration::from_secs(2);
 
 /// Messages for each shard.
-type Batches = HashMap<ShardId, Vec<ToShard>>;
+type Batches = HashMap<ShardId, Batch>;
 
 /// All streams of this replica.
 pub(crate) struct Streams {
     snapshot: Arc<RwLock<RoutingSnapshot>>,
     interest: Interest,
+    directories: Directories,
+    /// What the newest processed entry has changed in `directories`.
+    directory_update: DirectoryUpdate,
     /// The newest entry that was processed.
     revision: Revision,
     /// Since when a shard waits for entries that the snapshot contains and this task has not received.
@@ -64,14 +72,13 @@ pub(crate) struct Streams {
 impl Streams {
     /// Starts with the committed state.
     pub(crate) fn new(snapshot: Arc<RwLock<RoutingSnapshot>>, metrics: Arc<Metrics>) -> Self {
-        let (interest, revision) = {
-            let snapshot = snapshot.read();
-            (Interest::of(&snapshot), snapshot.revision())
-        };
+        let state = snapshot.read().clone();
         Self {
             snapshot,
-            interest,
-            revision,
+            interest: Interest::of(&state),
+            directories: Directories::of(&state),
+            directory_update: DirectoryUpdate::default(),
+            revision: state.revision(),
             behind_since: None,
             streams: HashMap::new(),
             unanswered: BTreeMap::new(),
@@ -109,6 +116,11 @@ impl Streams {
         self.interest.gateway_count(shard)
     }
 
+    /// What the last entry that was passed to [`Streams::applied`] has changed in directories.
+    pub(crate) fn directory_update(&self) -> &DirectoryUpdate {
+        &self.directory_update
+    }
+
     /// Number of open streams.
     pub(crate) fn len(&self) -> usize {
         self.streams.len()
@@ -123,10 +135,12 @@ impl Streams {
     /// Sends the changes of an entry. Cost: O(operations in it) for each affected shard.
     pub(crate) fn applied(&mut self, event: &AppliedEvent, now: Duration) -> Vec<Event> {
         if event.index <= self.revision {
+            self.directory_update = DirectoryUpdate::default();
             return Vec::new(); // the snapshot at the start contained it
         }
         self.revision = event.index;
         self.behind_since = None;
+        self.directory_update = self.directories.applied(event.index, &event.applied);
         let mut batches = Batches::new();
         match &event.applied {
             Applied::Committed {
@@ -257,16 +271,32 @@ impl Streams {
         self.send_facts(index, &[], Vec::new(), lost, batches);
     }
 
-    /// Adds a facts message for each shard that needs one of `ops`, or that gained or lost a fact.
+    /// Adds a facts message for each shard that needs one of `ops`, that gained or lost a fact, or whose directories
+    /// have changed.
     fn send_facts(
         &mut self,
         index: Revision,
         ops: &[Op],
-        gained: Vec<Change>,
-        lost: Vec<Change>,
+        mut gained: Vec<Change>,
+        mut lost: Vec<Change>,
         batches: &mut Batches,
     ) {
         let mut by_shard: HashMap<ShardId, BTreeMap<FactBytes, Option<Vec<u8>>>> = HashMap::new();
+        let peers = encode(&FactKey::Peers);
+        for (shard, stream) in &self.streams {
+            if !stream.has_directory_changes(&self.directories, &self.directory_update) {
+                continue;
+            }
+            by_shard.entry(*shard).or_default();
+            if !self.directories.reaches(*shard) {
+                lost.push((*shard, peers.clone()));
+            } else if !stream.has_directories() {
+                gained.push((*shard, peers.clone()));
+            }
+        }
+        let needs = |shard: ShardId, fact: &[u8]| {
+            self.interest.needs(shard, fact) || (fact == peers && self.directories.reaches(shard))
+        };
         let committed = self.snapshot.read().facts().clone();
         for (shard, fact) in gained {
             if let Some(value) = committed.value(&fact) {
@@ -276,7 +306,7 @@ impl Streams {
         }
         for op in ops {
             for shard in self.streams.keys() {
-                if self.interest.needs(*shard, &op.key) {
+                if needs(*shard, &op.key) {
                     let facts = by_shard.entry(*shard).or_default();
                     facts.insert(op.key.clone(), op.value.clone());
                 }
@@ -284,20 +314,35 @@ impl Streams {
         }
         for (shard, fact) in lost {
             // Another Gateway on the shard can refer to the fact since this entry.
-            if !self.interest.needs(shard, &fact) {
+            if !needs(shard, &fact) {
                 by_shard.entry(shard).or_default().insert(fact, None);
             }
         }
         for (shard, facts) in by_shard {
-            if self.is_answered(shard)
-                && !self.resyncs.contains(shard, None)
+            if self.gets_facts(shard)
                 && let Some(stream) = self.streams.get_mut(&shard)
             {
                 let ops = facts.into_iter().map(|(key, value)| Op { key, value });
-                let messages = stream.facts_delta(index, &ops.collect::<Vec<Op>>());
-                batches.entry(shard).or_default().extend(messages);
+                let (directories, update) = (&self.directories, &self.directory_update);
+                let batch = stream.facts_delta(index, ops.collect(), directories, update);
+                batches.entry(shard).or_default().append(batch);
             }
         }
+    }
+
+    /// Whether a shard has been sent the changes of facts up to the newest processed entry.
+    fn gets_facts(&self, shard: ShardId) -> bool {
+        self.is_answered(shard) && !self.resyncs.contains(shard, None)
+    }
+
+    /// Reports that a shard has its current directories, unless it owes an acknowledgement. A new
+    /// leader does not know the last change of a directory, and waits for its own first revision.
+    fn report_directories(&mut self, shard: ShardId) -> Option<Event> {
+        if !self.gets_facts(shard) {
+            return None;
+        }
+        let is_news = self.streams.get_mut(&shard)?.report_current(self.revision);
+        is_news.then_some(Event::Directories(shard, self.revision))
     }
 
     /// Whether the shard's hello was answered. Before that, nothing is sent: the answer will contain the complete state.
@@ -352,11 +397,12 @@ impl Streams {
             let batch = match gateway {
                 Some(gateway) => {
                     let held = stream.take_held(&gateway);
-                    stream.catch_up(snapshot, &gateway, held).messages
+                    let messages = stream.catch_up(snapshot, &gateway, held).messages;
+                    messages.into_iter().collect()
                 }
-                None => stream.all_facts(snapshot, &self.interest, shard),
+                None => stream.all_facts(snapshot, &self.interest, &self.directories),
             };
-            batches.entry(shard).or_default().extend(batch);
+            batches.entry(shard).or_default().append(batch);
         }
         self.send_all(batches)
     }
@@ -378,19 +424,24 @@ impl Streams {
             events.extend(self.disconnected(shard));
         }
         self.interest = Interest::of(snapshot);
+        self.directories = Directories::of(snapshot);
         self.revision = snapshot.revision();
         self.behind_since = None;
         events
     }
 
-    /// Removes old resync requests, and closes all streams if this replica must not serve them.
+    /// Removes old resync requests, reports the directories of shards, and closes all streams if this replica must not
+    /// serve them.
     pub(crate) fn tick(&mut self, now: Duration) -> Vec<Event> {
         self.resyncs.remove_old(now);
-        let closed = Vec::from_iter(self.streams.keys().copied().filter(|_| !self.serves()));
-        closed
-            .into_iter()
-            .flat_map(|shard| self.disconnected(shard))
-            .collect()
+        let open: Vec<ShardId> = self.streams.keys().copied().collect();
+        let open = open.into_iter();
+        if self.serves() {
+            open.filter_map(|shard| self.report_directories(shard))
+                .collect()
+        } else {
+            open.flat_map(|shard| self.disconnected(shard)).collect()
+        }
     }
 
     fn send_all(&mut self, batches: Batches) -> Vec<Event> {
@@ -400,7 +451,7 @@ impl Streams {
             .collect()
     }
 
-    fn send(&mut self, shard: ShardId, batch: Vec<ToShard>) -> Vec<Event> {
+    fn send(&mut self, shard: ShardId, batch: Batch) -> Vec<Event> {
         let Some(stream) = self.streams.get(&shard).filter(|_| !batch.is_empty()) else {
             return Vec::new();
         };

@@ -3,7 +3,9 @@
 use std::error::Error;
 
 use api::{GatewayKey, Revision};
-use api_snapshot::{CommittedDelta, Epoch, GatewayDelta, Level, Op, SetHash, decode, encode};
+use api_snapshot::{
+    CommittedDelta, Epoch, FactKey, GatewayDelta, Level, Op, SetHash, decode, encode,
+};
 use redb::{
     Database, ReadableDatabase, ReadableTable, ReadableTableMetadata, StorageError, Table,
     TableDefinition,
@@ -244,6 +246,7 @@ pub(super) fn write(
         let ops = changes.flat_map(|change| &change.ops);
         let level = ops
             .filter_map(|(key, value)| Some(Level::of_entry(key, value.as_ref()?)))
+            .chain(pending.facts.as_ref().and_then(level_of_facts))
             .max();
         let format = format_of(level.unwrap_or_default());
         if format > FORMAT && Some(format) > meta.get("format")?.map(|stored| stored.value()) {
@@ -257,6 +260,14 @@ pub(super) fn write(
     }
     write.commit()?;
     Ok(lost)
+}
+
+/// The level that changed facts need. Without its directory, a sharded front would give the names of other shards to a wildcard.
+fn level_of_facts(facts: &MergedChange) -> Option<Level> {
+    let mut written = facts.ops.iter().filter(|(_, value)| value.is_some());
+    written
+        .any(|(key, _)| matches!(decode("fact key", key), Ok(FactKey::ShardedFront(_))))
+        .then_some(Level::SHARDED_FRONTS)
 }
 
 /// Sets the revisions of all Gateways to 0, because they belong to another epoch.

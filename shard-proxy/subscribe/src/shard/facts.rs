@@ -9,7 +9,6 @@ use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{Fact, FactKey, Op, SetHash, decode};
 
 use super::gateway::GatewayState;
-use super::retained::RetainedFacts;
 use super::{Outcome, Shard, outbound};
 use crate::Plane;
 use crate::disk::{CommittedFacts, DiskChange};
@@ -23,7 +22,8 @@ struct Batch {
 }
 
 impl<P: Plane> Shard<P> {
-    pub(super) async fn facts(&mut self, mut facts: CommittedFacts, outcome: &mut Outcome) {
+    /// Applies a facts message. Returns whether the shard has the operator's facts now.
+    pub(super) async fn facts(&mut self, mut facts: CommittedFacts, outcome: &mut Outcome) -> bool {
         match facts.base {
             None => {
                 self.resyncs_open.remove(&None);
@@ -32,13 +32,14 @@ impl<P: Plane> Shard<P> {
             Some(base) if base != self.facts_revision => {
                 let have = self.facts_revision;
                 let reason = format!("the base of the facts is {base}, the shard has {have}");
-                return self.resync(None, reason, outcome);
+                self.resync(None, reason, outcome);
+                return false;
             }
             Some(_) => {}
         }
-        let mut batch = Batch::default();
-        let is_draining = self.plane.draining_since().is_some();
+        let (mut batch, mut removed) = (Batch::default(), Vec::new());
         for op in &facts.ops {
+            api_progress::beat();
             let new = op.value.as_ref().map(|value| SetHash::of(&op.key, value));
             let old = match new {
                 Some(hash) => self.facts.insert(op.key.clone(), hash),
@@ -52,9 +53,7 @@ impl<P: Plane> Shard<P> {
                 continue;
             }
             match decode_fact(op) {
-                Some((key, None)) if is_draining && RetainedFacts::is_needed_in_drain(&key) => {
-                    self.retained.insert(key, Instant::now());
-                }
+                Some((key, None)) => removed.push(key),
                 Some((key, fact)) => {
                     self.retained.cancel(&key);
                     self.set_fact(key, fact, &mut batch);
@@ -62,16 +61,29 @@ impl<P: Plane> Shard<P> {
                 None => {}
             }
         }
+        // After the new directory, and before their certificates are removed.
+        self.drop_moved_members(outcome).await;
+        if self.plane.draining_since().is_some() {
+            let is_served = |front: &GatewayKey| {
+                let mut gateways = self.gateways.values();
+                gateways.any(|state| state.front() == Some(front))
+            };
+            removed = self.retained.keep(removed, is_served, Instant::now());
+        }
+        for key in removed {
+            self.set_fact(key, None, &mut batch);
+        }
         self.facts_revision = facts.revision;
         self.change_credentials(&mut batch);
         // Even if the hash is wrong, the sockets must match the current bindings.
         self.rebind(batch.rebound, outcome).await;
-        if self.facts_hash == facts.hash {
-            outcome.changes.push(DiskChange::Facts(facts));
-        } else {
+        if self.facts_hash != facts.hash {
             self.facts_revision = Revision(0);
             self.resync(None, "the facts have a wrong hash".into(), outcome);
+            return false;
         }
+        outcome.changes.push(DiskChange::Facts(facts));
+        true
     }
 
     /// Operations that remove all facts except those in `ops`.
@@ -168,7 +180,10 @@ impl<P: Plane> Shard<P> {
                 | FactKey::GatewaySecret(_)
                 | FactKey::Placement(_)
                 | FactKey::Stage(_)
-                | FactKey::Peers),
+                | FactKey::Peers
+                | FactKey::ShardedFront(_)
+                | FactKey::Member { .. }
+                | FactKey::MemberNames { .. }),
                 fact,
             ) => {
                 self.plane.set_policy_fact(&key, fact);

@@ -150,6 +150,12 @@ impl<P: Plane> GatewayState<P> {
         }
     }
 
+    /// The front of the active table, if it is at a shared address. A front is its own front.
+    pub(super) fn front(&self) -> Option<&GatewayKey> {
+        let sharing = self.active.spec()?.sharing.as_ref()?;
+        Some(sharing.front().unwrap_or(self.active.gateway()))
+    }
+
     pub(super) fn discard_prepared(&mut self) {
         self.prepared.clear();
         self.unreadable = None;

@@ -26,6 +26,12 @@ pub(super) fn acknowledged(gateway: &GatewayKey, revision: Revision) -> FromShar
     }))
 }
 
+pub(super) fn facts_applied(revision: Revision) -> FromShard {
+    from_shard(from_shard::Message::FactsApplied(delivery::FactsApplied {
+        revision: revision.0,
+    }))
+}
+
 pub(super) fn resync(gateway: Option<&GatewayKey>, active: Revision, reason: String) -> FromShard {
     from_shard(from_shard::Message::Resync(delivery::Resync {
         gateway: gateway.map(Into::into),

@@ -16,6 +16,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::PrepareFailure;
 
+mod directory;
+
 /// A data plane that accepts tables if each port has a binding.
 #[derive(Default)]
 pub(crate) struct FakePlane {
@@ -30,6 +32,9 @@ pub(crate) struct FakePlane {
     /// The names of the certificates that it has.
     certificate_names: Mutex<BTreeSet<String>>,
     lacks_descriptors: Mutex<bool>,
+    policy_facts: Mutex<BTreeSet<FactKey>>,
+    /// The number of `policy_facts` when the last Gateway left.
+    policy_facts_at_leave: Mutex<usize>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,7 +55,13 @@ impl Plane for FakePlane {
 
     fn set_backend(&self, _: &BackendKey, _: &Backend) {}
 
-    fn set_policy_fact(&self, _: &api_snapshot::FactKey, _: Option<api_snapshot::Fact>) {}
+    fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
+        let mut facts = self.policy_facts.lock();
+        match fact {
+            Some(_) => facts.insert(key.clone()),
+            None => facts.remove(key),
+        };
+    }
 
     fn remove_backend(&self, _: &BackendKey) {}
 
@@ -121,6 +132,7 @@ impl Plane for FakePlane {
     async fn leave(&self, gateway: &GatewayKey) {
         self.serving.lock().remove(gateway.name.as_str());
         self.left.lock().push(gateway.name.to_string());
+        *self.policy_facts_at_leave.lock() = self.policy_facts.lock().len();
     }
 
     fn draining_since(&self) -> Option<Instant> {
@@ -250,6 +262,7 @@ pub(crate) fn text(answer: &FromShard) -> String {
         from_shard::Message::Resync(m) => {
             format!("resync {}", m.gateway.map_or("facts".into(), |g| g.name))
         }
+        from_shard::Message::FactsApplied(m) => format!("facts applied {}", m.revision),
         from_shard::Message::Hello(_) => "hello".into(),
         from_shard::Message::Load(_) => "load".into(),
         from_shard::Message::Stuck(_) => "stuck".into(),

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use api::TenantId;
+use api_snapshot::tenancy::Sharing;
 use api_snapshot::{EntrySet, Fact, FactKey, Op};
 use proptest::prelude::*;
 
@@ -118,6 +119,32 @@ impl Simulation {
         }
         Ok(())
     }
+}
+
+#[test]
+fn a_member_keeps_its_leaving_shards_until_its_new_placement_is_reported() {
+    let mut allocator = Allocator::new(3, 3, AddressMode::Services);
+    let (member, both) = (key(2), [ShardId(0), ShardId(1)]);
+    let request = Request {
+        sharing: Some(Sharing::Member(key(0))),
+        ports: BTreeSet::new(),
+        ..request(2)
+    };
+    allocator.plan(&member, &request);
+    let mut moves = Moves::new(settings(false));
+    for (shards, revision) in [(2, 5), (1, 6)] {
+        allocator.resize(PoolNumber::MAIN, shards, 1);
+        moves.plan(&allocator);
+        let steps = moves.due(&mut allocator, Duration::ZERO);
+        moves.committed(&steps, Revision(revision));
+        moves.serving(&member, Revision(5), both);
+    }
+    let leaving = |allocator: &Allocator| allocator.placement(&member).unwrap().leaving;
+    moves.due(&mut allocator, SECOND * 60);
+    assert_eq!(leaving(&allocator), [ShardId(1), ShardId(2)]);
+    moves.serving(&member, Revision(6), both);
+    moves.due(&mut allocator, SECOND * 60);
+    assert_eq!(leaving(&allocator), []);
 }
 
 #[test]

@@ -123,8 +123,8 @@ impl Task {
 
     async fn tick(&mut self) {
         let now = self.now();
-        let closed = self.streams.tick(now);
-        self.local_events(closed).await;
+        let events = self.streams.tick(now);
+        self.local_events(events).await;
         *self.lost_shards.write() = self.streams.lost_shards();
         if now >= self.cleaned_at + CLEANUP {
             self.cleaned_at = now;
@@ -240,7 +240,8 @@ impl Task {
         let Some(leader) = &mut self.leader else {
             return;
         };
-        leader.applied(event, now).await;
+        let directories = self.streams.directory_update();
+        leader.applied(event, directories, now).await;
         let mut events = Vec::new();
         let (reports, streams) = (&self.shard_states, &self.streams);
         let mut repeat = |gateway: &GatewayKey, shards: &[ShardId], from: Revision| {

@@ -21,7 +21,7 @@ struct Replica {
 struct Stream {
     shard: ShardId,
     session: u64,
-    messages: mpsc::Receiver<Vec<ToShard>>,
+    messages: mpsc::Receiver<Batch>,
 }
 
 fn web() -> GatewayKey {

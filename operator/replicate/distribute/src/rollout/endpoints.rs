@@ -4,6 +4,7 @@
 //! |---|---|
 //! | has acknowledged the propagated revision on its open stream | confirmed |
 //! | has not, for example because it has no stream | unconfirmed: the slices keep it if they have it |
+//! | lacks the propagated directory of a sharded front | the same |
 //! | has been unconfirmed for [`WITHDRAW_AFTER`] | withdrawn, within the limits of fencing |
 //! | has sent no load report for that time | the same: the stream of a lost node stays open for 20 s |
 //! | has reported a stuck thread | the same, at once |
@@ -186,7 +187,9 @@ impl Rollout {
             return Confirmations::default();
         };
         let (mut confirmed, silent) = (progress.confirmed(now), &self.endpoints.silent);
-        confirmed.retain(|shard| !silent.contains_key(shard));
+        confirmed.retain(|shard| {
+            !silent.contains_key(shard) && !self.directories.is_behind(gateway, *shard)
+        });
         let unconfirmed = progress
             .endpoint_shards
             .iter()

@@ -1,5 +1,6 @@
 //! Fencing: the rollout of a Gateway continues without shards that miss its deadline, within limits. [pure]
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
@@ -32,25 +33,8 @@ impl Rollout {
             !silent.contains(shard) && answers.is_some_and(|answers| answer(answers) > previous)
         });
         let (answered, total) = (answered.count(), endpoints.len());
-        let fenced = endpoints.intersection(&self.fenced).count();
-        let missing = silent.iter().filter(|shard| endpoints.contains(shard));
-        let fits_pool = |shard: &ShardId| {
-            let pool = shard.pool().range();
-            let silent = silent.iter().filter(|other| pool.contains(other)).count();
-            self.fenced.range(pool.clone()).count() + silent
-                <= pool_limit(self.live.range(pool).count())
-        };
-        let is_allowed = answered > 0
-            && answered * 2 >= total
-            && fenced + missing.count() <= total / 2
-            && silent.iter().all(fits_pool);
-        if is_allowed {
-            self.fenced.extend(silent.iter().copied());
-            let report = |shard| {
-                let gateway = gateway.clone();
-                Effect::Report(RolloutReport::Fenced { shard, gateway })
-            };
-            return silent.into_iter().map(report).collect();
+        if self.may_fence(endpoints, &silent, answered) {
+            return self.fence_shards(gateway, silent);
         }
         let revision = progress.committed;
         match self.gateways.get_mut(gateway) {
@@ -65,6 +49,41 @@ impl Rollout {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Whether the limits permit to fence the `silent` shards, when `answered` of a Gateway's `endpoints` have answered.
+    pub(super) fn may_fence(
+        &self,
+        endpoints: &BTreeSet<ShardId>,
+        silent: &[ShardId],
+        answered: usize,
+    ) -> bool {
+        let total = endpoints.len();
+        let fenced = endpoints.intersection(&self.fenced).count();
+        let missing = silent.iter().filter(|shard| endpoints.contains(shard));
+        let fits_pool = |shard: &ShardId| {
+            let pool = shard.pool().range();
+            let silent = silent.iter().filter(|other| pool.contains(other)).count();
+            self.fenced.range(pool.clone()).count() + silent
+                <= pool_limit(self.live.range(pool).count())
+        };
+        answered > 0
+            && answered * 2 >= total
+            && fenced + missing.count() <= total / 2
+            && silent.iter().all(fits_pool)
+    }
+
+    pub(super) fn fence_shards(
+        &mut self,
+        gateway: &GatewayKey,
+        silent: Vec<ShardId>,
+    ) -> Vec<Effect> {
+        self.fenced.extend(silent.iter().copied());
+        let report = |shard| {
+            let gateway = gateway.clone();
+            Effect::Report(RolloutReport::Fenced { shard, gateway })
+        };
+        silent.into_iter().map(report).collect()
     }
 
     /// Shards that missed a deadline, the missing answer, and the revision that all shards had reached before.

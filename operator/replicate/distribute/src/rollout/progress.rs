@@ -63,6 +63,18 @@ impl Deadlines {
     }
 }
 
+/// What the directory of a sharded front permits a member to report. Other Gateways have the default.
+#[derive(Debug, Default)]
+pub(super) struct Gate {
+    pub(super) is_member: bool,
+    /// The newest revision whose names the front has, if a newer one has other names.
+    pub(super) revision_max: Option<Revision>,
+    /// Whether the front can still send new connections to the leaving shards.
+    pub(super) holds_move: bool,
+    /// Shards of the front that do not serve the propagated revision, because their directory is old.
+    pub(super) lacking: Vec<ShardId>,
+}
+
 /// The content of the last [`RolloutReport::Propagated`].
 #[derive(Debug)]
 struct Propagated {
@@ -77,7 +89,9 @@ pub(super) struct Progress {
     /// Shards in the Gateway's EndpointSlices: they receive its traffic.
     pub(super) endpoint_shards: BTreeSet<ShardId>,
     /// Shards that can still receive its traffic after a move.
-    leaving: Vec<ShardId>,
+    pub(super) leaving: Vec<ShardId>,
+    /// The active revision when the first of the joining shards was added. They never get an older one.
+    joined_at: Revision,
     /// Revision at which the placement was committed or read.
     placed: Revision,
     /// Shards in the last [`RolloutReport::Moving`] for this placement.
@@ -110,6 +124,9 @@ impl Progress {
 
     /// Takes a new placement, which was committed or read at revision `at`.
     pub(super) fn place(&mut self, placed: &GatewayShards, at: Revision) {
+        if self.shards.len() == self.shards_with_clients().count() {
+            self.joined_at = self.active;
+        }
         let answers = |shard: &ShardId| self.shards.get(shard).copied().unwrap_or_default();
         self.shards = placed
             .all
@@ -120,6 +137,11 @@ impl Progress {
         self.leaving.clone_from(&placed.leaving);
         self.placed = at;
         self.reported_serving = None;
+    }
+
+    /// All shards except the joining ones.
+    pub(super) fn shards_with_clients(&self) -> impl Iterator<Item = ShardId> {
+        self.endpoint_shards.iter().chain(&self.leaving).copied()
     }
 
     /// Reports the shards that serve the active revision, if the Gateway moves and they have changed.
@@ -314,6 +336,7 @@ impl Progress {
         &mut self,
         gateway: &GatewayKey,
         awaited: &[ShardId],
+        gate: &Gate,
         now: Duration,
         deadline: Duration,
     ) -> Option<RolloutReport> {
@@ -321,6 +344,7 @@ impl Progress {
             return None;
         }
         let served = self.reached_by(awaited, |answers| answers.acknowledged);
+        let served = served.min(gate.revision_max.unwrap_or(served));
         let is_new = served > self.propagated;
 
         if is_new {
@@ -334,10 +358,16 @@ impl Progress {
             self.shards
                 .get(shard)
                 .is_some_and(|answers| answers.acknowledged >= self.propagated)
+                && !gate.lacking.contains(shard)
         };
-        // A leaving shard counts only while it would answer with an older revision.
-        let behind = self.leaving.iter().filter(|shard| !serves(shard));
-        let counted = self.endpoint_shards.iter().chain(behind).copied();
+        // Other shards count only while they could answer with an older revision. A joining shard
+        // of a member answers the clients that reach it through the front.
+        let counts_joining = gate.is_member && self.propagated > self.joined_at;
+        let others = self.shards.keys();
+        let others = others.filter(|shard| counts_joining || self.leaving.contains(shard));
+        let behind = others.chain(&gate.lacking).filter(|shard| !serves(shard));
+        let counted: BTreeSet<ShardId> =
+            self.endpoint_shards.iter().chain(behind).copied().collect();
         // An acknowledgement stays a fact when its stream closes.
         let shards = reported.shards.updated(&Coverage::of(counted, serves));
         if !is_new && shards == reported.shards {
@@ -355,6 +385,11 @@ impl Progress {
     /// Whether the Gateway has an active revision.
     pub(super) fn is_served(&self) -> bool {
         !self.is_removed && self.active != Revision(0)
+    }
+
+    /// Whether its shards have acknowledged any revision.
+    pub(super) fn is_propagated(&self) -> bool {
+        self.reported.is_some()
     }
 
     /// Shards that serve the propagated revision, according to their open stream.

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use api::{GatewayKey, Revision, ShardId};
 use api_snapshot::{Epoch, RoutingSnapshot, SetHash};
-use api_wire::delivery::{self, ToShard};
+use api_wire::delivery;
 use api_wire::gateway_key;
 use tokio::sync::mpsc;
 
 use super::lost_history::Relation;
 use super::messages::{self, Held};
-use super::{Stream, Streams};
+use super::{Batch, Stream, Streams};
 use crate::event::Event;
 
 /// How long a shard waits on a follower that has applied fewer entries than the shard received. Then the stream is closed,
@@ -26,7 +26,7 @@ impl Streams {
         shard: ShardId,
         session: u64,
         hello: delivery::Hello,
-        out: mpsc::Sender<Vec<ToShard>>,
+        out: mpsc::Sender<Batch>,
         now: Duration,
     ) -> Vec<Event> {
         let events = if self.streams.contains_key(&shard) {
@@ -34,7 +34,7 @@ impl Streams {
         } else {
             Vec::new()
         };
-        let stream = Stream::new(session, &hello, out);
+        let stream = Stream::new(shard, session, &hello, out);
         self.streams.insert(shard, stream);
         self.unanswered.insert(shard, (hello, now));
         events
@@ -70,8 +70,9 @@ impl Streams {
         };
         for (shard, stream) in &self.streams {
             // A shard that waits for all facts does not have this revision.
-            if self.is_answered(*shard) && !self.resyncs.contains(*shard, None) {
-                let _ = stream.out.try_send(vec![messages::heartbeat(heartbeat)]);
+            if self.gets_facts(*shard) {
+                let batch = [messages::heartbeat(heartbeat)].into_iter().collect();
+                let _ = stream.out.try_send(batch);
             }
         }
         heartbeat
@@ -119,13 +120,13 @@ impl Streams {
         let Some(stream) = self.streams.get_mut(&shard) else {
             return Vec::new();
         };
-        let mut batch = stream.initial_facts(snapshot, &self.interest, shard, hello);
+        let mut batch = stream.initial_facts(snapshot, &self.interest, &self.directories, hello);
         let mut welcome = vec![messages::welcome(snapshot.epoch())];
         let is_same_epoch = hello.epoch == snapshot.epoch().0 && !is_lost;
         if is_lost && hello.epoch == snapshot.epoch().0 {
             // A shard never goes back within an epoch. After a change of the epoch, it treats each revision as newer.
             welcome.insert(0, messages::welcome(Epoch::NONE));
-            batch = stream.all_facts(snapshot, &self.interest, shard);
+            batch = stream.all_facts(snapshot, &self.interest, &self.directories);
         }
         if is_lost {
             tracing::warn!(%shard, "shard serves a lost history; it gets all its Gateways again");
@@ -140,6 +141,9 @@ impl Streams {
             .filter_map(|(key, served)| Some((key.ok()?, served)));
         let mut served: HashMap<GatewayKey, &delivery::ServedGateway> = served.collect();
         let mut events = vec![Event::Connected(shard)];
+        if stream.report_current(self.revision) {
+            events.push(Event::Directories(shard, self.revision));
+        }
         let mut placed = 0;
         for gateway in self.interest.gateways_of(shard) {
             placed += 1;
@@ -161,15 +165,12 @@ impl Streams {
             events.extend(acknowledged.map(|at| Event::Acknowledged(shard, gateway.clone(), at)));
         }
         // Before the facts and the other Gateways, which may need the ports of the dropped ones.
-        batch.splice(
-            ..0,
-            welcome
-                .into_iter()
-                .chain(served.keys().map(messages::drop_gateway)),
-        );
-        batch.push(messages::synced(snapshot.revision()));
-        tracing::info!(%shard, gateways = placed, messages = batch.len(), version = hello.version, is_same_epoch, "shard connected");
-        events.extend(self.send(shard, batch));
+        let drops = served.keys().map(messages::drop_gateway);
+        let mut answer: Batch = welcome.into_iter().chain(drops).collect();
+        answer.append(batch);
+        answer.extend([messages::synced(snapshot.revision())]);
+        tracing::info!(%shard, gateways = placed, messages = answer.len(), version = hello.version, is_same_epoch, "shard connected");
+        events.extend(self.send(shard, answer));
         events
     }
 }

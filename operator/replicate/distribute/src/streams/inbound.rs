@@ -27,6 +27,9 @@ impl Streams {
             Some(from_shard::Message::Resync(request)) => return self.resync(shard, request, now),
             Some(from_shard::Message::Stuck(report)) => return self.stuck(shard, &report),
             Some(from_shard::Message::Load(load)) => Ok(self.load(shard, &load)),
+            Some(from_shard::Message::FactsApplied(applied)) => {
+                Ok(self.facts_applied(shard, Revision(applied.revision)))
+            }
             Some(message) => event(shard, message),
             None => Ok(None),
         };
@@ -52,6 +55,12 @@ impl Streams {
             .collect()
     }
 
+    fn facts_applied(&mut self, shard: ShardId, revision: Revision) -> Option<Event> {
+        let is_expected = self.streams.get_mut(&shard)?.facts_applied(revision);
+        let applied = is_expected.then_some(Event::Directories(shard, revision));
+        self.report_directories(shard).or(applied)
+    }
+
     fn load(&mut self, shard: ShardId, load: &delivery::Load) -> Option<Event> {
         let stream = self.streams.get_mut(&shard)?;
         stream.load = ShardLoad {
@@ -74,7 +83,10 @@ impl Streams {
         if let Some(gateway) = &gateway
             && !self.interest.shards_of(gateway).contains(&shard)
         {
-            return self.send(shard, vec![messages::drop_gateway(gateway)]);
+            return self.send(
+                shard,
+                [messages::drop_gateway(gateway)].into_iter().collect(),
+            );
         }
         if let (Some(gateway), Some(stream)) = (&gateway, self.streams.get_mut(&shard))
             && request.active > 0

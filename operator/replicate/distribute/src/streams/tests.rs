@@ -16,6 +16,7 @@ use tokio::sync::mpsc;
 
 use super::*;
 
+mod directory;
 mod lost_history;
 mod model;
 mod queue;
@@ -33,7 +34,7 @@ struct Replica {
 
 /// The shard's end.
 struct Shard {
-    messages: mpsc::Receiver<Vec<ToShard>>,
+    messages: mpsc::Receiver<Batch>,
 }
 
 impl Replica {

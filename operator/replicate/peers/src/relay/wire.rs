@@ -38,6 +38,12 @@ pub(super) fn to_wire(sequence: u64, event: Event) -> RelayedEvent {
         Event::Acknowledged(shard, gateway, revision) => {
             relayed_event::Event::Acknowledged(served(shard, &gateway, revision))
         }
+        Event::Directories(shard, revision) => {
+            relayed_event::Event::Directories(peer::Directories {
+                shard: shard.0,
+                revision: revision.0,
+            })
+        }
         Event::Busy(shard, gateway, revision, by) => relayed_event::Event::Busy(peer::Busy {
             shard: shard.0,
             gateway: Some((&gateway).into()),
@@ -90,6 +96,9 @@ pub(super) fn from_wire(event: relayed_event::Event) -> Option<Event> {
             gateway_key(m.gateway).ok()?,
             Revision(m.revision),
         ),
+        relayed_event::Event::Directories(m) => {
+            Event::Directories(ShardId(m.shard), Revision(m.revision))
+        }
         relayed_event::Event::Busy(m) => Event::Busy(
             ShardId(m.shard),
             gateway_key(m.gateway).ok()?,
@@ -165,7 +174,7 @@ mod tests {
         let revision = (shard, gateway, any::<u64>().prop_map(Revision));
         let entry = prop::option::of(Just(GatewayEntryKey::Gateway));
         let refused = (entry, any::<bool>(), ".{0,99}");
-        (0..9u8, revision, any::<u32>(), refused).prop_map(|(kind, revision, ms, refused)| {
+        (0..10u8, revision, any::<u32>(), refused).prop_map(|(kind, revision, ms, refused)| {
             let (shard, gateway, revision) = revision;
             match kind {
                 0 => Event::Restarted,
@@ -188,6 +197,7 @@ mod tests {
                     Event::Load(shard, load)
                 }
                 7 => Event::Stuck(shard, refused.2),
+                8 => Event::Directories(shard, revision),
                 _ => Event::Refused(Refusal {
                     shard,
                     gateway,

@@ -1,0 +1,270 @@
+//! The directory of each sharded front: its members' names and shards, as facts. [pure]
+//!
+//! ```text
+//!   applied entries --> Entries (roles, listeners, placements) --> Listing of each sharded front
+//!                                       `--> the shards that get it
+//! ```
+//!
+//! A directory is a function of the committed state, so all replicas derive the same facts, and a
+//! shard that changes its replica keeps them. The module follows the entries itself, because the
+//! snapshot can be ahead of the streams. A change costs O(log n) for each listener of the objects
+//! that it touches. Only a member that changes its front costs all its listeners.
+
+mod entries;
+mod listing;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{GatewayKey, ListenerOwner, ShardId};
+use api_snapshot::config::GatewayEntry;
+use api_snapshot::directory::MemberLocation;
+use api_snapshot::{
+    Applied, EntrySet, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode, encode,
+};
+
+use crate::event::{DirectoryUpdate, GatewayShards, MemberUpdate, all_placements, placements};
+use entries::{Entries, Standing};
+use listing::Listing;
+
+/// The directories of all sharded fronts. Bounded by the committed state.
+#[derive(Debug, Default)]
+pub(crate) struct Directories {
+    entries: Entries,
+    /// For each front, sharded or not: how many of it and its members each shard has.
+    audiences: BTreeMap<GatewayKey, BTreeMap<ShardId, u32>>,
+    listings: BTreeMap<GatewayKey, Listing>,
+}
+
+impl Directories {
+    /// Derives the directories of a snapshot. Cost: O(entries and facts).
+    pub(crate) fn of(snapshot: &RoutingSnapshot) -> Self {
+        let (mut directories, mut update) = (Self::default(), DirectoryUpdate::default());
+        for (gateway, chain) in snapshot.gateways() {
+            directories.change(gateway, &mut update, |entries| {
+                entries.restore(gateway, chain)
+            });
+        }
+        for (gateway, placed) in all_placements(snapshot) {
+            directories.place(&gateway, placed, &mut update);
+        }
+        for (key, value) in snapshot.facts().iter() {
+            directories.switch(key, Some(value), &mut update);
+        }
+        directories.finish(update);
+        directories
+    }
+
+    /// Processes an applied entry, and returns what it changes.
+    pub(crate) fn applied(&mut self, index: api::Revision, applied: &Applied) -> DirectoryUpdate {
+        let mut update = DirectoryUpdate::default();
+        match applied {
+            Applied::Committed {
+                facts, gateways, ..
+            } => {
+                for delta in gateways {
+                    self.change(&delta.gateway, &mut update, |entries| {
+                        entries.commit(delta, index)
+                    });
+                }
+                for (gateway, placed) in placements(&facts.ops) {
+                    self.place(&gateway, placed, &mut update);
+                }
+                for op in &facts.ops {
+                    self.switch(&op.key, op.value.as_deref(), &mut update);
+                }
+            }
+            Applied::Activated { gateways } => {
+                for activation in gateways {
+                    self.change(&activation.gateway, &mut update, |entries| {
+                        entries.activate(&activation.gateway, activation.revision)
+                    });
+                }
+            }
+            Applied::Begun { .. }
+            | Applied::Noted
+            | Applied::Invalid { .. }
+            | Applied::Rejected { .. } => {}
+        }
+        self.finish(update)
+    }
+
+    /// The directories that a shard gets, by their fronts. Each includes the front's own fact.
+    pub(crate) fn of_shard(
+        &self,
+        shard: ShardId,
+    ) -> impl Iterator<Item = (&GatewayKey, &EntrySet)> {
+        self.listings.iter().filter_map(move |(front, listing)| {
+            self.audiences.get(front)?.get(&shard)?;
+            Some((front, listing.facts()))
+        })
+    }
+
+    /// Whether a shard gets any directory.
+    pub(crate) fn reaches(&self, shard: ShardId) -> bool {
+        self.of_shard(shard).next().is_some()
+    }
+
+    fn place(&mut self, gateway: &GatewayKey, placed: GatewayShards, update: &mut DirectoryUpdate) {
+        self.change(gateway, update, |entries| {
+            entries.place(gateway, placed);
+            BTreeSet::new()
+        });
+    }
+
+    /// Begins or ends the directory of a front, if the fact is its `ShardedFront`.
+    fn switch(&mut self, key: &[u8], value: Option<&[u8]>, update: &mut DirectoryUpdate) {
+        let Ok(FactKey::ShardedFront(front)) = decode("fact key", key) else {
+            return;
+        };
+        if value.is_none() {
+            self.listings.remove(&front);
+            update.members.retain(|_, member| member.front != front);
+            update.ended.push(front);
+            return;
+        }
+        if let Some(listing) = self.listings.get_mut(&front) {
+            listing.set(key.to_vec(), value.map(<[u8]>::to_vec));
+            return;
+        }
+        let mut listing = Listing::new(front.clone());
+        listing.set(key.to_vec(), value.map(<[u8]>::to_vec));
+        for member in self.entries.members_of(&front) {
+            let (standing, owners) = (self.entries.standing(member), self.entries.owners(member));
+            list(&mut listing, &self.entries, member, &standing, owners);
+            let listed = MemberUpdate {
+                front: front.clone(),
+                has_new_names: false,
+                has_new_shards: true,
+            };
+            update.members.insert(member.clone(), listed);
+        }
+        // No shard has this directory yet, so each gets all its facts.
+        listing.take_ops();
+        update.ops.insert(front.clone(), Vec::new());
+        self.listings.insert(front, listing);
+    }
+
+    /// Changes one Gateway. `apply` returns the objects whose listeners it has touched.
+    fn change(
+        &mut self,
+        gateway: &GatewayKey,
+        update: &mut DirectoryUpdate,
+        apply: impl FnOnce(&mut Entries) -> BTreeSet<ListenerOwner>,
+    ) {
+        let before = self.entries.standing(gateway);
+        let mut owners = apply(&mut self.entries);
+        let after = self.entries.standing(gateway);
+        if (&before.fronts, &before.shards.all) != (&after.fronts, &after.shards.all) {
+            self.recount(&before, &after);
+        }
+        if before.member_of != after.member_of
+            && let Some(listing) = before.member_of.as_ref()
+            && let Some(listing) = self.listings.get_mut(listing)
+        {
+            listing.remove_member(gateway);
+            update.unlisted.push(gateway.clone());
+        }
+        let Some(front) = &after.member_of else {
+            return;
+        };
+        let Some(listing) = self.listings.get_mut(front) else {
+            return;
+        };
+        let is_new = before.member_of != after.member_of;
+        if is_new || before.stays_member != after.stays_member {
+            owners.extend(self.entries.owners(gateway));
+        }
+        let has_new_names = list(listing, &self.entries, gateway, &after, owners) || is_new;
+        let has_new_shards = before.shards != after.shards || is_new;
+        if has_new_names || has_new_shards {
+            // Also without a changed fact: the acknowledgement proves that a former shard of the
+            // member has dropped it.
+            update.ops.entry(front.clone()).or_default();
+            let listed = update.members.entry(gateway.clone());
+            let listed = listed.or_insert_with(|| MemberUpdate {
+                front: front.clone(),
+                has_new_names: false,
+                has_new_shards: false,
+            });
+            listed.has_new_names |= has_new_names;
+            listed.has_new_shards |= has_new_shards;
+        }
+    }
+
+    fn recount(&mut self, before: &Standing, after: &Standing) {
+        for front in &after.fronts {
+            for shard in &after.shards.all {
+                let audience = self.audiences.entry(front.clone()).or_default();
+                *audience.entry(*shard).or_default() += 1;
+            }
+        }
+        for front in &before.fronts {
+            let Some(audience) = self.audiences.get_mut(front) else {
+                continue;
+            };
+            audience.retain(|shard, count| {
+                *count -= u32::from(before.shards.all.contains(shard));
+                *count > 0
+            });
+            if audience.is_empty() {
+                self.audiences.remove(front);
+            }
+        }
+    }
+
+    fn finish(&mut self, mut update: DirectoryUpdate) -> DirectoryUpdate {
+        for (front, listing) in &mut self.listings {
+            let ops: Vec<Op> = listing.take_ops();
+            if !ops.is_empty() {
+                update.ops.insert(front.clone(), ops);
+            }
+        }
+        update
+            .ops
+            .retain(|front, _| self.listings.contains_key(front));
+        update
+    }
+}
+
+/// Writes the location of a member, and the names of some of its objects. Returns whether these
+/// objects have other active names than before.
+fn list(
+    listing: &mut Listing,
+    entries: &Entries,
+    member: &GatewayKey,
+    standing: &Standing,
+    owners: impl IntoIterator<Item = ListenerOwner>,
+) -> bool {
+    let location = standing.tenant.clone().map(|tenant| MemberLocation {
+        tenant,
+        shards: standing.shards.endpoints.clone(),
+    });
+    listing.set_location(member, location);
+    let mut has_new_names = false;
+    for owner in owners {
+        let owner = (member.clone(), owner);
+        let claims = entries.claims(&owner, standing.stays_member);
+        has_new_names |= listing.set_claims(&owner, claims);
+    }
+    has_new_names
+}
+
+/// The active members of sharded fronts, each with its front. Cost: O(Gateways).
+pub(crate) fn listed_members(
+    snapshot: &RoutingSnapshot,
+) -> impl Iterator<Item = (&GatewayKey, GatewayKey)> {
+    let key = encode(&GatewayEntryKey::Gateway);
+    snapshot.gateways().filter_map(move |(gateway, chain)| {
+        let Ok(GatewayEntry::Gateway(spec)) = decode("entry", chain.entries().value(&key)?) else {
+            return None;
+        };
+        let front = spec.sharing?.front()?.clone();
+        is_sharded(snapshot, &front).then_some((gateway, front))
+    })
+}
+
+/// Whether a Gateway is a sharded front.
+pub(crate) fn is_sharded(snapshot: &RoutingSnapshot, front: &GatewayKey) -> bool {
+    let key = encode(&FactKey::ShardedFront(front.clone()));
+    snapshot.facts().value(&key).is_some()
+}
