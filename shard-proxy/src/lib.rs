@@ -118,6 +118,9 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let mut shard = Shard::new(Arc::clone(&plane));
     // This creates the private folder that will also contain the shard's certificate.
     let key = TableKey::in_folder(&config.secrets()).map_err(anyhow::Error::from);
+    if let Ok(key) = &key {
+        plane.data.set_stored_secret(key.secret_of(&folder));
+    }
     let opened = key.and_then(|key| Ok(Disk::open(&folder.join("table.redb"), key)?));
     let writer = match opened {
         Ok((disk, stored)) => {

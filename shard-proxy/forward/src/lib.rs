@@ -31,7 +31,7 @@
 //! - HTTP messages are parsed, validated and written again; none is forwarded verbatim. `http1`, `http2` and `http3` have our own codecs.
 //! - Workers share no lock: each has its own connections, pools and timers. Shared cells are swapped; counters and the health
 //!   of endpoints are relaxed atomics. Short locks exist only for quotas, retry budgets, rate limits, `connectionsPerClient`, requests that wait for a
-//!   backend at zero, and the first use of a certificate.
+//!   backend at zero, QUIC packets that reach another worker, and the first use of a certificate.
 //! - Each wait for a client has a limit, so that no client can hold a connection, a stream or an endpoint forever.
 //! - A tenant cannot take the connections (`tenancy/shares.rs`) or the CPU (`tenancy/scheduler.rs`) of
 //!   another tenant, or exceed its budget (`tenancy/budget.rs`).

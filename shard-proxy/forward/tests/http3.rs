@@ -4,6 +4,8 @@ mod ends;
 mod frames;
 mod handshakes;
 mod memory;
+mod nat;
+mod paths;
 mod tenants;
 
 use std::io::{Read, Write};
@@ -42,6 +44,7 @@ impl Site {
         let (servers, hosts) = (Authority::new("servers"), ["a.test", "b.test"]);
         let certificate = servers.issue(&hosts).fact(&hosts);
         let shard = Shard::serving(vec![], vec![], configure, |plane| {
+            plane.set_stored_secret([7; 32]);
             set_certificate(plane, "server", &certificate);
         });
         let backend = backend();
@@ -97,6 +100,7 @@ fn content(bytes: usize) -> Vec<u8> {
 }
 
 /// `/NUMBER` gets that many bytes, and `/echo` its own request. `/hold` gets no answer; `closed` is stored at its end.
+/// `/NUMBER/broken` announces one byte more than it sends.
 fn backend() -> Scripted {
     Scripted::new(|_, stream, seen| {
         while let Some(request) = read_message(stream) {
@@ -106,13 +110,17 @@ fn backend() -> Scripted {
                 let _ = stream.read(&mut [0]);
                 return seen.lock().unwrap().push("closed".into());
             }
+            let is_broken = request.contains("/broken ");
             let body = path.parse().map_or(request.into_bytes(), content);
-            let length = body.len();
+            let length = body.len() + usize::from(is_broken);
             let _ = write!(
                 stream,
                 "HTTP/1.1 200 OK\r\nalt-svc: h2=\":1\"\r\ncontent-length: {length}\r\n\r\n"
             );
             let _ = stream.write_all(&body);
+            if is_broken {
+                return;
+            }
         }
     })
 }

@@ -5,18 +5,24 @@
 pub(crate) enum QuicEvent {
     Connected,
     Ignored,
+    NewAddress,
+    OtherWorker,
     QueueFull,
     Retry,
     SendBlocked,
+    StatelessReset,
 }
 
 impl QuicEvent {
     /// In the order of the variants.
-    pub(crate) const LABELS: [&str; 5] = [
+    pub(crate) const LABELS: [&str; 8] = [
         "connected",
         "ignored",
+        "new_address",
+        "other_worker",
         "queue_full",
         "retry",
         "send_blocked",
+        "stateless_reset",
     ];
 }

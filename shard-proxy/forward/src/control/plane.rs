@@ -29,6 +29,7 @@ use crate::base::config::ForwardConfig;
 use crate::base::stats::WorkerStats;
 use crate::control::worker::{self, Command};
 use crate::downstream::listening::longest_drain;
+use crate::downstream::quic::Identity;
 use crate::protocol::credentials::Credentials;
 use crate::state::context::{CloseMode, Members, Phase, Worker};
 use crate::state::gateway::Gateway;
@@ -145,7 +146,7 @@ impl DataPlane {
             pending: PendingGateways::default(),
             moved_gateways: Mutex::default(),
             leaving_gateways: Mutex::default(),
-            sockets: Mutex::default(),
+            sockets: Mutex::new(Sockets::new(Identity::new(config.shard, config.workers)?)),
             tenants: Mutex::default(),
             stages: Mutex::default(),
             meter: Mutex::default(),
@@ -202,6 +203,13 @@ impl DataPlane {
     /// The address at which this shard receives the counts of rate limits.
     pub fn peer_address(&self) -> Option<SocketAddr> {
         self.peer_address
+    }
+
+    /// Sets a secret that only this shard has, and that it has again after a restart. It can then
+    /// tell the HTTP/3 clients of its predecessor that their connections have ended. Call it before
+    /// the first activation.
+    pub fn set_stored_secret(&self, secret: [u8; 32]) {
+        self.sockets.lock().quic.set_secret(secret);
     }
 
     /// Sets the zone of a shard that was started without one.

@@ -1,28 +1,33 @@
 //! The UDP sockets for HTTP/3. The task of a port only passes each datagram to its connection, which runs in the turns of its tenant.
 //!
 //! ```text
-//!   socket --> QuicPort --+--> a known connection ID --> the queue of that connection
-//!                         '--> a first packet ---------> Retry, or the task of a new connection
+//!   socket --> QuicPort --+--> a known connection ID ----> the queue of that connection
+//!                         +--> the ID of another worker -> that worker's QuicPort
+//!                         +--> the ID of an ended one ---> a stateless reset
+//!                         '--> a first packet -----------> Retry, or the task of a new connection
 //! ```
 //!
 //! **Invariants**
 //! - The kernel divides the clients among the sockets of an address by their number. So the sockets of all workers open and close together.
 //! - Connections share their socket, so a stopped port stays open until they have ended.
-//! - A connection stays with its client's address and port: packets are never passed to another worker or shard.
+//! - A connection stays with its worker. Its IDs name that worker, and only it sends a stateless
+//!   reset for them while the process runs.
 
 mod admission;
 mod driver;
+mod group;
+mod ids;
+mod migration;
 mod tls;
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::VecDeque;
 use std::io::{self, IoSliceMut};
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::{AsRawFd, RawFd};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
@@ -30,8 +35,8 @@ use api::TenantId;
 use bytes::BytesMut;
 use foldhash::HashMap;
 use quinn_proto::{
-    ConnectionEvent, ConnectionHandle, DatagramEvent, EcnCodepoint, Endpoint, EndpointConfig,
-    EndpointEvent, ServerConfig, Transmit,
+    ConnectionEvent, ConnectionHandle, DatagramEvent, EcnCodepoint, Endpoint, EndpointEvent,
+    ServerConfig, Transmit,
 };
 use quinn_udp::{RecvMeta, UdpSocketState};
 use tokio::io::Interest;
@@ -40,6 +45,10 @@ use tokio::sync::Notify;
 
 pub(crate) use self::admission::Admitted;
 pub(crate) use self::driver::Driver;
+use self::group::Arrival;
+pub(crate) use self::group::SocketGroup;
+pub(crate) use self::ids::Identity;
+use self::ids::Route;
 pub(crate) use self::tls::{Chooser, Refusal, with_chooser};
 use crate::base::quic_events::QuicEvent;
 use crate::protocol::http3::{Code, SharedSession};
@@ -62,8 +71,6 @@ const BATCH: usize = 8;
 const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 /// Datagrams that one system call sends. Together they must stay below 64 KiB.
 const SEGMENTS_MAX: usize = 32;
-/// The kernel's buffers of a socket, as far as its limits permit. They grow only with traffic.
-const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// Further packets of a connection that wait until its task has taken the first one, bytes.
 const EARLY_BYTES_MAX: u64 = 16 * 1024;
 /// Time between two checks whether a stopped port can close.
@@ -79,28 +86,6 @@ thread_local! {
 
 /// Returns the task of a new connection. The worker passes `connection::serve_quic`.
 pub(crate) type Serve = fn(OpenConnection, Client, Admitted) -> Pin<Box<dyn Future<Output = ()>>>;
-
-/// The sockets of all workers at one address.
-#[derive(Debug)]
-pub(crate) struct SocketGroup {
-    sockets: Vec<UdpSocket>,
-    connections: AtomicUsize,
-    connections_before_stop: AtomicUsize,
-}
-
-impl SocketGroup {
-    pub(crate) fn new(sockets: Vec<socket2::Socket>) -> Arc<Self> {
-        for socket in &sockets {
-            let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
-            let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
-        }
-        Arc::new(Self {
-            sockets: sockets.into_iter().map(UdpSocket::from).collect(),
-            connections: AtomicUsize::new(0),
-            connections_before_stop: AtomicUsize::new(0),
-        })
-    }
-}
 
 /// Keeps the descriptor open while it is polled.
 struct OwnSocket(Arc<SocketGroup>, usize);
@@ -145,11 +130,9 @@ impl QuicPort {
         serve: Serve,
     ) -> io::Result<Rc<Self>> {
         let tls = tls::ByServerName::new().ok_or(io::ErrorKind::Unsupported)?;
-        let mut settings = ServerConfig::with_crypto(tls);
-        settings
-            .migration(false)
-            .incoming_buffer_size(EARLY_BYTES_MAX);
-        let mut config = EndpointConfig::default();
+        let mut settings = ServerConfig::new(tls, group.ids.token_key());
+        settings.incoming_buffer_size(EARLY_BYTES_MAX);
+        let mut config = group.ids.endpoint_config(worker.index)?;
         // Some firewalls recognize QUIC by the bit that greasing changes.
         config
             .supported_versions(vec![VERSION])
@@ -248,20 +231,21 @@ impl QuicPort {
             };
             // Unlike `readable`, this uses the task's budget, so a flood cannot keep the worker.
             let readable = std::future::poll_fn(|cx| self.readiness.poll_read_ready(cx));
-            let mut readiness = tokio::select! {
+            let readiness = tokio::select! {
                 biased;
                 readiness = readable => match readiness {
-                    Ok(readiness) => readiness,
+                    Ok(readiness) => Some(readiness),
                     Err(_) => break, // the runtime ends
                 },
+                () = self.group.inboxes[self.worker.index].filled.notified() => None,
                 () = check => continue,
             };
             let queue = self.worker.scheduler.queue(&self.dispatching_tenant());
-            if queue.schedule(async { self.receive_batch() }).await {
+            let has_more = queue.schedule(async { self.receive_batch() }).await;
+            match readiness {
+                Some(mut readiness) if !has_more => readiness.clear_ready(),
                 // The connections run before their queues overflow.
-                tokio::task::yield_now().await;
-            } else {
-                readiness.clear_ready();
+                _ => tokio::task::yield_now().await,
             }
         }
         self.is_closed.set(true);
@@ -283,6 +267,11 @@ impl QuicPort {
 
     /// Returns whether the socket may have more messages.
     fn receive_batch(self: &Rc<Self>) -> bool {
+        let now = Instant::now();
+        self.end_closing_periods(now);
+        for (arrival, datagram) in self.group.inboxes[self.worker.index].take() {
+            self.deliver(arrival, datagram, now);
+        }
         INPUT.with_borrow_mut(|input| {
             input.resize(BATCH * MESSAGE_BYTES_MAX, 0);
             let mut buffers = input.chunks_mut(MESSAGE_BYTES_MAX);
@@ -297,7 +286,6 @@ impl QuicPort {
                 Err(error) => return error.kind() != io::ErrorKind::WouldBlock,
             };
             let now = Instant::now();
-            self.end_closing_periods(now);
             for (message, buffer) in messages.iter().zip(&buffers).take(count) {
                 for datagram in buffer[..message.len].chunks(message.stride.max(1)) {
                     self.dispatch(message, datagram, now);
@@ -312,16 +300,32 @@ impl QuicPort {
         if message.addr.port() == 0 || datagram.len() > DATAGRAM_BYTES_MAX {
             return;
         }
-        let ecn = message
-            .ecn
-            .and_then(|ecn| EcnCodepoint::from_bits(ecn as u8));
-        let (bytes, mut output) = (BytesMut::from(datagram), Vec::new());
+        let arrival = Arrival {
+            client: message.addr,
+            local_ip: message.dst_ip,
+            ecn: message
+                .ecn
+                .and_then(|ecn| EcnCodepoint::from_bits(ecn as u8)),
+        };
+        match self.group.ids.route(self.worker.index, datagram) {
+            Route::Here | Route::Unknown => self.deliver(arrival, datagram.into(), now),
+            Route::Worker(worker) if self.group.inboxes[worker].push(arrival, datagram.into()) => {
+                self.count(QuicEvent::OtherWorker);
+            }
+            Route::Worker(_) => self.count(QuicEvent::QueueFull),
+        }
+    }
+
+    /// Passes a datagram to the endpoint of this worker.
+    fn deliver(self: &Rc<Self>, arrival: Arrival, datagram: BytesMut, now: Instant) {
+        let (bytes, mut output) = (datagram.len(), Vec::new());
+        let has_long_header = ids::has_long_header(&datagram);
         let event = self.endpoint.borrow_mut().handle(
             now,
-            message.addr,
-            message.dst_ip,
-            ecn,
-            bytes,
+            arrival.client,
+            arrival.local_ip,
+            arrival.ecn,
+            datagram,
             &mut output,
         );
         match event {
@@ -329,13 +333,18 @@ impl QuicPort {
                 let connections = self.connections.borrow();
                 if connections
                     .get(&handle)
-                    .is_some_and(|shared| !shared.queue_datagram(event, datagram.len()))
+                    .is_some_and(|shared| !shared.queue_datagram(event, bytes))
                 {
                     self.count(QuicEvent::QueueFull);
                 }
             }
             Some(DatagramEvent::NewConnection(incoming)) => self.admit(incoming, now),
-            Some(DatagramEvent::Response(response)) => drop(self.send(&response, &output)),
+            Some(DatagramEvent::Response(response)) => {
+                if !has_long_header {
+                    self.count(QuicEvent::StatelessReset);
+                }
+                self.send(&response, &output);
+            }
             None => {}
         }
     }
@@ -406,4 +415,9 @@ impl QuicPort {
     fn count(&self, event: QuicEvent) {
         self.worker.stats.quic_events[event as usize].fetch_add(1, Relaxed);
     }
+}
+
+/// A socket on `::` reports IPv4 clients with mapped addresses.
+fn canonical(address: SocketAddr) -> SocketAddr {
+    SocketAddr::new(address.ip().to_canonical(), address.port())
 }

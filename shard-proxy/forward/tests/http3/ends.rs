@@ -17,10 +17,10 @@ use crate::support::http3::{Client, RequestStream, http3_listener, rest, soon};
 use crate::support::{HOUR, block_on, listener, until};
 
 /// More than the windows of the client and the shard hold.
-const LARGE: usize = 8 << 20;
+pub(super) const LARGE: usize = 8 << 20;
 
 /// A download that waits for its reader.
-async fn begin_download(client: &Client) -> RequestStream {
+pub(super) async fn begin_download(client: &Client) -> RequestStream {
     let mut stream = client.begin("GET", &format!("/{LARGE}")).await.unwrap();
     stream.finish().await.unwrap();
     soon(stream.recv_response()).await.unwrap();
@@ -28,7 +28,7 @@ async fn begin_download(client: &Client) -> RequestStream {
 }
 
 /// Sends requests until the client has got GOAWAY. None of them may fail.
-async fn request_until_goaway(client: &Client) {
+pub(super) async fn request_until_goaway(client: &Client) {
     let requesting = async {
         loop {
             match client.get("/2").await {

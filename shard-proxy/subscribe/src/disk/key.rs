@@ -7,12 +7,15 @@ use std::path::{Path, PathBuf};
 
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::error::Unspecified;
-use aws_lc_rs::rand;
+use aws_lc_rs::{hmac, rand};
 
 const KEY_BYTES: usize = 32;
 
 /// Seals the values of the file with AES-256-GCM-SIV (RFC 8452) and random nonces.
-pub struct TableKey(LessSafeKey);
+pub struct TableKey {
+    values: LessSafeKey,
+    secrets: hmac::Key,
+}
 
 /// The key cannot be read or created.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +42,19 @@ impl TableKey {
     pub(super) fn new(bytes: &[u8; KEY_BYTES]) -> Self {
         #[allow(clippy::expect_used)] // fails only for another length
         let key = UnboundKey::new(&AES_256_GCM_SIV, bytes).expect("a key of 32 bytes");
-        Self(LessSafeKey::new(key))
+        Self {
+            values: LessSafeKey::new(key),
+            secrets: hmac::Key::new(hmac::HMAC_SHA256, bytes),
+        }
+    }
+
+    /// Derives a secret of the shard with this data folder. The shards of one user share the key.
+    pub fn secret_of(&self, folder: &Path) -> [u8; 32] {
+        let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+        let tag = hmac::sign(&self.secrets, folder.as_os_str().as_encoded_bytes());
+        let mut secret = [0; 32];
+        secret.copy_from_slice(tag.as_ref());
+        secret
     }
 
     /// Seals the value of a row. It can be opened only as the value of this row.
@@ -47,7 +62,7 @@ impl TableKey {
         let mut nonce = [0; NONCE_LEN];
         rand::fill(&mut nonce)?;
         let mut sealed = value.to_vec();
-        let tag = self.0.seal_in_place_separate_tag(
+        let tag = self.values.seal_in_place_separate_tag(
             Nonce::assume_unique_for_key(nonce),
             Aad::from(name(row)),
             &mut sealed,
@@ -63,7 +78,7 @@ impl TableKey {
         let mut value = sealed.to_vec();
         let nonce = Nonce::assume_unique_for_key(*nonce);
         let opened = self
-            .0
+            .values
             .open_in_place(nonce, Aad::from(name(row)), &mut value);
         let length = opened.ok()?.len();
         value.truncate(length);

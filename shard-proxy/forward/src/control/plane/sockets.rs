@@ -14,7 +14,7 @@ use socket2::{Domain, Protocol, Type};
 #[cfg(target_os = "linux")]
 use crate::base::config::UNSENT_BYTES;
 use crate::control::worker::BoundSocket;
-use crate::downstream::quic::SocketGroup;
+use crate::downstream::quic::{Identity, SocketGroup};
 use crate::state::context::{SocketId, SocketProtocol, SocketSpec};
 use crate::state::gateway::Gateway;
 use crate::state::tls::TlsPort;
@@ -66,8 +66,8 @@ pub(super) struct Opening {
 
 /// The sockets of all Gateways. Changes are computed from the sockets that are open now, not from those that were open when a
 /// table was prepared: other tables may have been activated since.
-#[derive(Default)]
 pub(super) struct Sockets {
+    pub(super) quic: Arc<Identity>,
     last_id: u64,
     wanted: HashMap<GatewayKey, Wanted>,
     open: HashMap<GatewayKey, BTreeMap<SocketKey, (SocketId, SocketPurpose)>>,
@@ -82,6 +82,19 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
+    pub(super) fn new(quic: Arc<Identity>) -> Self {
+        Self {
+            quic,
+            last_id: 0,
+            wanted: HashMap::new(),
+            open: HashMap::new(),
+            owners: HashMap::new(),
+            waiting: BTreeMap::new(),
+            quic_groups: HashMap::new(),
+            ports: None,
+        }
+    }
+
     /// Whether a Gateway's socket is open for this purpose.
     pub(super) fn is_open(
         &self,
@@ -263,7 +276,7 @@ impl Sockets {
                 bound.map(listen).collect::<io::Result<_>>()?
             }
             (Transport::Udp, PortProtocol::Tls) => {
-                let group = quic_group(&mut self.quic_groups, key, workers)?;
+                let group = quic_group(&mut self.quic_groups, &self.quic, key, workers)?;
                 Vec::from_iter((0..workers).map(|_| BoundSocket::Quic(Arc::clone(&group))))
             }
             (Transport::Udp, _) => {
@@ -323,6 +336,7 @@ impl Sockets {
 /// The sockets that are still open at an address, or new ones.
 fn quic_group(
     groups: &mut HashMap<SocketKey, Weak<SocketGroup>>,
+    identity: &Arc<Identity>,
     key: SocketKey,
     workers: usize,
 ) -> io::Result<Arc<SocketGroup>> {
@@ -332,7 +346,7 @@ fn quic_group(
     if groups.len() == groups.capacity() {
         groups.retain(|_, group| group.strong_count() > 0);
     }
-    let group = SocketGroup::new(bind_all(key, workers)?);
+    let group = SocketGroup::new(identity, key.address, bind_all(key, workers)?)?;
     groups.insert(key, Arc::downgrade(&group));
     Ok(group)
 }

@@ -3,6 +3,7 @@
 use std::cell::{OnceCell, RefCell};
 use std::future::poll_fn;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -208,6 +209,8 @@ async fn serve_requests(
     let protocol = Protocol::Multiplexed(Rc::clone(&streams));
     let connection = Connection::new(client, client.config(), Some(server_name), protocol);
     let (mut requests, mixed) = (Requests::new(), &connection.state.mixed);
+    // The connection as new requests see it.
+    let mut current = Rc::clone(&connection);
     // A round receives datagrams, polls each woken request once, and sends datagrams. It can take several turns of the task.
     let serving = poll_fn(|cx| {
         if !requests.is_in_round() {
@@ -221,9 +224,14 @@ async fn serve_requests(
             }
             // Again, for the requests that the datagrams have woken.
             requests.collect_woken();
-            while let Some((request, sender, body)) = shared.accept() {
+            // Requests from a new IP address wait for its proof, so that policies can rely on it.
+            let peer = driver.proven_peer();
+            if let Some(peer) = peer.filter(|peer| peer.ip() != current.peer.ip()) {
+                current = at_new_address(&current, peer);
+            }
+            while let Some((request, sender, body)) = peer.and_then(|_| shared.accept()) {
                 let body = body.map(|body| StreamBody::Http3(Box::new(body)));
-                let (future, stream) = stream::begin(&connection, &streams, request, sender, body);
+                let (future, stream) = stream::begin(&current, &streams, request, sender, body);
                 requests.start(future, stream);
             }
             for _ in 0..std::mem::take(&mut shared.session().early_resets) {
@@ -262,6 +270,19 @@ async fn serve_requests(
         error: (cause == ConnectionCause::Http2Limit)
             .then(|| io::Error::other("too_many_internal_resets")),
     })
+}
+
+/// The connection still counts for its first address in the limits for each client. So it ends,
+/// and the client's next one counts for the new address.
+fn at_new_address(connection: &Connection, peer: SocketAddr) -> Rc<Connection> {
+    connection.retire();
+    let client = Client {
+        peer,
+        ..connection.client()
+    };
+    let server_name = connection.server_name.as_deref().map(str::to_owned);
+    let (config, protocol) = (Arc::clone(&connection.config), connection.protocol.clone());
+    Connection::new(&client, config, Some(server_name), protocol)
 }
 
 /// On a connection with several tenants, those with running streams pay for the packets.
@@ -309,7 +330,7 @@ async fn run(
             Verdict::Unread => return Err(ConnectionCause::Unread),
             Verdict::Idle if shared.has_sent_goaway() => {
                 let now = Instant::now();
-                if !shared.is_delivering()
+                if !shared.is_delivering() && !shared.has_broken_responses()
                     || now >= *delivery_limit.get_or_insert(now + config.client_idle_timeout)
                 {
                     return Ok(());

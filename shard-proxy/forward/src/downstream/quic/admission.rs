@@ -3,7 +3,6 @@
 //! Anyone can forge its source. Such a packet must not use a budget for connections, so the client first gets a Retry (RFC 9000 section 8.1.2) wherever one could
 //! apply. Elsewhere, a few handshakes at a time save this round trip.
 
-use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -12,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use quinn_proto::{ConnectionError, ConnectionHandle, IdleTimeout, Incoming, TransportConfig};
 
-use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX, canonical};
 use crate::base::cause::ConnectionCause;
 use crate::base::config::ForwardConfig;
 use crate::base::quic_events::QuicEvent;
@@ -61,9 +60,7 @@ impl QuicPort {
             }
             return;
         }
-        // A socket on `::` reports IPv4 clients with mapped addresses.
-        let remote = incoming.remote_address();
-        let peer = SocketAddr::new(remote.ip().to_canonical(), remote.port());
+        let peer = canonical(incoming.remote_address());
         let admitted = Admitted::new(self, incoming, is_unproven);
         let counted = match socket.tenant().account.take_connection() {
             Ok(()) if worker.pressure.is_high() => Err(ConnectionCause::Memory),
@@ -197,7 +194,7 @@ fn transport(config: &ForwardConfig) -> TransportConfig {
         .max_idle_timeout(IdleTimeout::try_from(idle).ok())
         .stream_receive_window(STREAM_WINDOW_BYTES.into())
         .receive_window(RECEIVE_WINDOW_BYTES.into())
-        .congestion_controller_factory(Arc::new(Congestion::default()))
+        .congestion_controller_factory(Arc::new(Congestion))
         .datagram_receive_buffer_size(None);
     transport
 }

@@ -1,6 +1,7 @@
 //! Moves the datagrams of one connection between its port and quinn, and runs its timers.
 
 use std::cell::RefCell;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::Context;
@@ -9,7 +10,10 @@ use std::time::{Duration, Instant};
 use quinn_proto::{ConnectionHandle, Transmit};
 use tokio::time::Sleep;
 
-use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX};
+use super::ids::ID_BYTES;
+use super::migration::Migration;
+use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX, canonical};
+use crate::base::quic_events::QuicEvent;
 use crate::protocol::http3::{Code, Ended, Limits, Session, SharedSession};
 use crate::protocol::streams::Streams;
 use crate::state::context::ConnectionState;
@@ -26,7 +30,7 @@ const BLOCKED_PAUSE: Duration = Duration::from_millis(1);
 const PING_AFTER: Duration = Duration::from_secs(10);
 /// The least that a packet has beside the data of a stream: flags, our connection ID, its number, the head of the frame, and the AEAD tag.
 /// With a larger number, a client could hide data from the estimate in small packets. So the estimate is too high until the connection is idle.
-const OVERHEAD_BYTES: usize = 1 + 8 + 1 + 2 + 16;
+const OVERHEAD_BYTES: usize = 1 + ID_BYTES + 1 + 2 + 16;
 /// Places for datagrams that a connection keeps between bursts.
 const IDLE_DATAGRAMS_MAX: usize = 4;
 
@@ -40,6 +44,7 @@ pub(crate) struct Driver {
     port: Rc<QuicPort>,
     /// `None` when the port has forgotten the connection.
     handle: Option<ConnectionHandle>,
+    migration: Migration,
     state: Rc<ConnectionState>,
     /// What it counts in `state.held_bytes`.
     held_bytes: usize,
@@ -60,12 +65,14 @@ impl Driver {
         limits: Limits,
         state: Rc<ConnectionState>,
     ) -> Self {
+        let migration = Migration::new(&quic);
         let (shared, now) = (SharedSession::new(quic, limits), Instant::now());
         port.add(handle, Rc::clone(&shared));
         Self {
             shared,
             port,
             handle: Some(handle),
+            migration,
             state,
             held_bytes: 0,
             uni_bytes_max: 0,
@@ -83,6 +90,11 @@ impl Driver {
 
     pub(crate) fn is_connected(&self) -> bool {
         self.shared.session().is_connected
+    }
+
+    /// The client. `None` while it has not proven its new IP address; the task is woken after that.
+    pub(crate) fn proven_peer(&self) -> Option<SocketAddr> {
+        self.migration.proven().map(canonical)
     }
 
     /// Processes the datagrams and the timers that are due. [`Driver::send`] must follow before the task waits.
@@ -109,6 +121,9 @@ impl Driver {
         }
         if session.quic.poll_timeout().is_some_and(|at| at <= now) {
             session.quic.handle_timeout(now);
+        }
+        if self.migration.follow(&mut session.quic) {
+            self.port.count(QuicEvent::NewAddress);
         }
         while let Some(event) = session.quic.poll_endpoint_events() {
             let is_last = event.is_drained();
@@ -137,9 +152,11 @@ impl Driver {
         let shared = Rc::clone(&self.shared);
         let (session, now) = (&mut *shared.session(), Instant::now());
         let head_limit = session.end_late_heads(now);
+        let reset_at = session.reset_broken(now);
         let ping_at = self.ping_if_silent(session, now);
         session.grant_last_streams();
-        let has_more = self.send_datagrams(session, now);
+        let proven = self.migration.proven();
+        let has_more = self.send_datagrams(session, now) || self.migration.proven() != proven;
         self.count_held_bytes(session);
         if let Some(streams) = streams {
             if std::mem::take(&mut session.has_delivered) {
@@ -150,7 +167,13 @@ impl Driver {
             streams.flushed();
         }
         let retry_at = self.blocked.is_some().then(|| now + BLOCKED_PAUSE);
-        let limits = [session.quic.poll_timeout(), head_limit, ping_at, retry_at];
+        let limits = [
+            session.quic.poll_timeout(),
+            head_limit,
+            reset_at,
+            ping_at,
+            retry_at,
+        ];
         let is_due = limits
             .into_iter()
             .flatten()
@@ -186,11 +209,11 @@ impl Driver {
                     return false;
                 }
                 output.clear();
-                let Some(transmit) =
-                    session
-                        .quic
-                        .poll_transmit(now, self.port.segments_max(), output)
-                else {
+                let segments = self.port.segments_max();
+                let polled = self.migration.watch(&mut session.quic, |quic| {
+                    quic.poll_transmit(now, segments, output)
+                });
+                let Some(transmit) = polled else {
                     return false;
                 };
                 if !self.port.send(&transmit, output) {

@@ -24,6 +24,8 @@ use rustls::server::{Acceptor, ResolvesServerCertUsingSni};
 const HELLO_BYTES_MAX: usize = 16 * 1024;
 /// The type and the version of a TLS record with a handshake message.
 const RECORD_START: [u8; 3] = [22, 3, 1];
+/// A transport parameter without a value (RFC 9000 section 18.2).
+const DISABLE_ACTIVE_MIGRATION: [u8; 2] = [0x0c, 0];
 
 /// Returns the settings for a lower-case server name. An error refuses the connection.
 pub(crate) type Chooser = Rc<dyn Fn(Option<String>) -> Result<Arc<rustls::ServerConfig>, Refusal>>;
@@ -88,11 +90,19 @@ impl ServerConfig for ByServerName {
         Box::new(DeferredSession {
             port: self,
             version,
-            parameters: *parameters,
+            parameters: without_active_migration(parameters),
             hello: Vec::new(),
             session: None,
         })
     }
+}
+
+/// Asks the client to keep its address, because a load balancer would send it to another shard.
+/// quinn does so only if it also drops the packets of a client whose NAT has changed the address.
+fn without_active_migration(parameters: &TransportParameters) -> TransportParameters {
+    let mut encoded = DISABLE_ACTIVE_MIGRATION.to_vec();
+    parameters.write(&mut encoded);
+    TransportParameters::read(Side::Client, &mut &*encoded).unwrap_or(*parameters)
 }
 
 struct DeferredSession {
@@ -232,5 +242,20 @@ impl From<Refusal> for TransportError {
             ),
             Refusal::Limit => TransportErrorCode::CONNECTION_REFUSED.into(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn clients_are_asked_to_keep_their_address() {
+        // `initial_max_data` is 9.
+        let read = |mut bytes: &[u8]| TransportParameters::read(Side::Client, &mut bytes).unwrap();
+        let changed = without_active_migration(&read(&[4, 1, 9]));
+        assert_eq!(changed, read(&[4, 1, 9, 0x0c, 0]));
+        assert_ne!(changed, read(&[4, 1, 9]));
     }
 }

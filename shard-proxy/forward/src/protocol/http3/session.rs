@@ -1,6 +1,7 @@
 //! The streams of one connection: it turns quinn's events into requests, and wakes the requests that wait.
 
 mod body;
+mod broken;
 mod heads;
 mod reading;
 mod sender;
@@ -16,6 +17,7 @@ use foldhash::HashMap;
 use quinn_proto::{ConnectionError, ConnectionEvent, Dir, Event, StreamEvent, StreamId};
 
 pub(crate) use self::body::ReceivedBody;
+use self::broken::Broken;
 use self::heads::{Accepted, PendingHead};
 use self::reading::ReadBudget;
 use self::sender::Sender;
@@ -63,9 +65,10 @@ pub(crate) struct Session {
     pub(crate) is_connected: bool,
     /// The streams that have a [`Sender`].
     pub(super) requests: HashMap<StreamId, RequestState>,
-    /// Bound: `streams_max`, together with `accepted` and `requests`.
+    /// Bound: `streams_max`, together with `accepted`, `requests` and `broken`.
     heads: Vec<PendingHead>,
     accepted: VecDeque<Accepted>,
+    broken: Vec<Broken>,
     /// Number of request streams so far.
     opened: u64,
     /// Whether GOAWAY is sent, or follows the first request.
@@ -102,8 +105,8 @@ pub(super) struct RequestState {
     pub(super) writer: Option<Waker>,
     /// Whether its [`ReceivedBody`] exists and has not ended.
     pub(super) is_receiving: bool,
-    /// Whether the client has cancelled the response, or its body was malformed.
-    pub(super) is_aborted: bool,
+    /// The code for its reset, if the client has cancelled the response, or its body was malformed.
+    pub(super) aborted: Option<Code>,
     /// Whether quinn has the whole response.
     pub(super) is_answered: bool,
     /// `written_bytes` of the session after the last write of this stream.
@@ -127,6 +130,7 @@ impl SharedSession {
                 requests: HashMap::default(),
                 heads: Vec::new(),
                 accepted: VecDeque::new(),
+                broken: Vec::new(),
                 opened: 0,
                 is_shutting_down: false,
                 refused_from: None,
@@ -170,9 +174,10 @@ impl SharedSession {
     pub(crate) fn accept(self: &Rc<Self>) -> Option<(Request, Sender, Option<ReceivedBody>)> {
         let mut session = self.session();
         let Accepted { id, request, body } = session.accepted.pop_front()?;
+        let is_stopped = session.quic.send_stream(id).stopped() != Ok(None);
         let waiting = RequestState {
             is_receiving: body.is_some(),
-            is_aborted: session.quic.send_stream(id).stopped() != Ok(None),
+            aborted: is_stopped.then_some(Code::REQUEST_CANCELLED),
             ..RequestState::default()
         };
         session.requests.insert(id, waiting);
@@ -216,6 +221,11 @@ impl SharedSession {
     pub(crate) fn is_delivering(&self) -> bool {
         let session = self.session();
         session.ended.is_none() && session.undelivered > 0
+    }
+
+    /// Whether the first part of a broken response is on its way.
+    pub(crate) fn has_broken_responses(&self) -> bool {
+        !self.session().broken.is_empty()
     }
 
     /// The certificates of the client, leaf first.
@@ -265,6 +275,7 @@ impl Session {
         self.ended.get_or_insert(ended);
         self.heads.clear();
         self.accepted.clear();
+        self.broken.clear();
         for waiting in self.requests.values_mut() {
             wake(&mut waiting.reader);
             wake(&mut waiting.writer);
@@ -344,11 +355,11 @@ impl Session {
             StreamEvent::Stopped { id, .. } if Some(id) == self.control => {
                 return Err(Code::CLOSED_CRITICAL_STREAM);
             }
-            // Its request learns of it when it begins.
-            StreamEvent::Stopped { id, .. } if self.has_head(id) => {}
+            // Its request learns of it when it begins, and a broken response in this round.
+            StreamEvent::Stopped { id, .. } if self.has_head(id) || self.is_broken(id) => {}
             StreamEvent::Stopped { id, .. } => match self.requests.get_mut(&id) {
                 Some(waiting) => {
-                    waiting.is_aborted = true;
+                    waiting.aborted.get_or_insert(Code::REQUEST_CANCELLED);
                     wake(&mut waiting.writer);
                 }
                 None => {
@@ -375,7 +386,7 @@ impl Session {
         Ok(())
     }
 
-    /// Ends both directions of a request stream.
+    /// Ends both directions of a request stream at once.
     pub(super) fn abort(&mut self, id: StreamId, code: Code) {
         // Either can have ended already.
         self.stop_receiving(id, code);

@@ -194,9 +194,8 @@ impl ReceivedBody {
             .filter(|waiting| !waiting.is_answered)
         {
             Some(waiting) => {
-                waiting.is_aborted = true;
+                waiting.aborted.get_or_insert(Code::MESSAGE_ERROR);
                 wake(&mut waiting.writer);
-                session.abort(id, Code::MESSAGE_ERROR);
             }
             None => session.stop_receiving(id, Code::MESSAGE_ERROR),
         }

@@ -22,7 +22,7 @@ const PROGRESS_BYTES: u64 = 64 * 1024;
 /// The type of a frame, and its length in the form with four bytes.
 const FRAME_HEAD_BYTES: usize = 5;
 
-/// The sending half of a stream. Dropping it before the end of its response resets the stream.
+/// The sending half of a stream. Dropping it before the end of its response breaks that off.
 pub(crate) struct Sender {
     shared: Rc<SharedSession>,
     id: StreamId,
@@ -40,7 +40,7 @@ enum State {
     Ending,
     /// quinn has the whole response.
     Ended,
-    /// The shard has reset the stream.
+    /// The shard has broken the response off.
     Reset,
     /// The client has cancelled the response before its end, or the connection has ended.
     Lost,
@@ -58,13 +58,27 @@ impl Sender {
     }
 
     fn send(&self, frames: impl IntoIterator<Item = Bytes>, is_last: bool) {
+        let session = &mut *self.shared.session();
+        if self.is_sending() && self.aborted(session).is_some() {
+            self.state.set(State::Lost);
+        }
         if self.is_sending() {
             self.outbox.borrow_mut().extend(frames);
             if is_last {
                 self.state.set(State::Ending);
             }
-            self.flush(&mut self.shared.session());
+            self.flush(session);
         }
+    }
+
+    fn aborted(&self, session: &Session) -> Option<Code> {
+        session.requests.get(&self.id)?.aborted
+    }
+
+    /// The cause of an abort comes before `code`.
+    fn break_off(&self, session: &mut Session, code: Code) {
+        let code = self.aborted(session).unwrap_or(code);
+        session.break_off(self.id, code, self.outbox.take());
     }
 
     /// Passes the outbox to quinn, as far as the windows of the client and of the connection permit.
@@ -109,7 +123,7 @@ impl Sender {
         let mut has_failed = session.ended.is_some();
         if let Some(waiting) = session.requests.get_mut(&self.id) {
             register(&mut waiting.writer, cx);
-            has_failed |= waiting.is_aborted;
+            has_failed |= waiting.aborted.is_some();
         }
         match self.state.get() {
             State::Open | State::Ending if has_failed => self.state.set(State::Lost),
@@ -136,7 +150,7 @@ impl SendHalf for Sender {
             Reason::HTTP_1_1_REQUIRED => Code::VERSION_FALLBACK,
             _ => Code::INTERNAL_ERROR,
         };
-        self.shared.session().abort(self.id, code);
+        self.break_off(&mut self.shared.session(), code);
         self.shared.wake_driver();
     }
 
@@ -233,11 +247,13 @@ impl SendHalf for Sender {
 impl Drop for Sender {
     fn drop(&mut self) {
         let session = &mut *self.shared.session();
-        if self.state.get() == State::Ended {
+        match self.state.get() {
             // The response does not depend on the rest of the request (RFC 9114 section 4.1).
-            session.stop_receiving(self.id, Code::NO_ERROR);
-        } else {
-            session.abort(self.id, Code::REQUEST_CANCELLED);
+            State::Ended => session.stop_receiving(self.id, Code::NO_ERROR),
+            State::Reset => {}
+            State::Open | State::Ending | State::Lost => {
+                self.break_off(session, Code::REQUEST_CANCELLED);
+            }
         }
         if let Some(mut waiting) = session.requests.remove(&self.id) {
             wake(&mut waiting.reader);
