@@ -22,6 +22,7 @@ use std::ffi::CString;
 use std::path::PathBuf;
 
 use anyhow::Context;
+pub use operator_infrastructure::invalid_client;
 pub use operator_views::Exposures;
 use tokio::signal::unix::{SignalKind, signal};
 

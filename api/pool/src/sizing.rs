@@ -14,6 +14,9 @@ pub struct Sizing {
     pub scales_to_zero: bool,
     /// `autoscaling.maxShards`; `None` without autoscaling.
     pub shards_max: Option<u32>,
+    /// Whether it may use all shards of `--shards`, so that the spec alone cannot enlarge it. Only
+    /// for the main pool without a cluster.
+    pub is_limited_by_flag: bool,
     /// `autoscaling.targetPercent`.
     pub target_percent: u32,
     /// `autoscaling.scaleInAfterSeconds`.
@@ -36,12 +39,22 @@ impl Sizing {
         f64::from(self.target_percent) / 100.0
     }
 
+    /// Returns what follows the advice to raise a number of shards in the spec.
+    pub fn note_on_flag(&self) -> &'static str {
+        if self.is_limited_by_flag {
+            "; the pool is also limited by --shards"
+        } else {
+            ""
+        }
+    }
+
     /// A pool without autoscaling.
     pub fn fixed(shards: u32, shards_per_gateway: u32) -> Self {
         Self {
             shards: shards.max(1),
             scales_to_zero: false,
             shards_max: None,
+            is_limited_by_flag: false,
             target_percent: 60,
             scale_in_after: Duration::from_secs(300),
             shards_per_gateway: shards_per_gateway.max(1),

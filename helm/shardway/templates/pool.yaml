@@ -9,6 +9,8 @@
 {{- if and (not $isMain) (has $class $classes) }}{{ fail (printf "%s.gatewayClass: the chart already creates the class %s; choose another name" $key $class) }}{{ end }}
 {{- if and $pool.allowedClients (not $.Values.networkPolicy.enabled) }}{{ fail (printf "%s.allowedClients needs NetworkPolicies; set networkPolicy.enabled=true, or remove it" $key) }}{{ end }}
 {{- $names = append $names $pool.name }}
+{{- $service := $pool.service | default dict }}
+{{- if and $service.loadBalancerClass (ne ($service.type | default "LoadBalancer") "LoadBalancer") }}{{ fail (printf "%s.service.loadBalancerClass needs the type LoadBalancer; remove one of the two" $key) }}{{ end }}
 {{- $classes = append $classes $class }}
 {{- $shards := $pool.shards }}
 {{- $hasShards := not (kindIs "invalid" $shards) }}

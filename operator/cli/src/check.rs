@@ -20,7 +20,7 @@ mod while_asleep;
 
 use std::path::PathBuf;
 
-pub(crate) use self::problems::translate;
+pub(crate) use self::problems::settings;
 use anyhow::ensure;
 use operator_objects::Problem;
 use operator_source::Manifests;

@@ -173,6 +173,14 @@ impl Get {
                 let mut context = Box::pin(Context::read(store, objects)).await?;
                 context.count_routes(store.client, objects).await;
                 rows.sort_by_key(|(id, _)| id.resource);
+                if store.client.cluster().is_none()
+                    && rows.iter().any(|(id, _)| id.is(Kind::ShardPool))
+                {
+                    report(&line(
+                        "note:",
+                        "a ShardPool in a folder has no status; `shardway placement` shows its shards and its load",
+                    ));
+                }
                 let tables = rows
                     .chunk_by(|(a, _), (b, _)| a.resource == b.resource)
                     .map(|of_kind| {

@@ -36,6 +36,13 @@ pub(crate) async fn drain(
     timeout: Duration,
 ) -> anyhow::Result<String> {
     let placement = placement::read(client, None).await?;
+    if placement::pool_of(&placement, shard).is_none() {
+        let listed: Vec<Value> = client.json("/api/v1/shards").await?;
+        ensure!(
+            listed.iter().all(|report| report["shard"] != shard),
+            "shard {shard} needs no drain, because its pool is deleted and has no Gateways; stop it if it still runs"
+        );
+    }
     let pool = pool_of(&placement, shard)?;
     let shards = placement::shards_of(pool);
     ensure!(

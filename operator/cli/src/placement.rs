@@ -98,6 +98,7 @@ pub(crate) async fn placement(
     output.render(&value, || {
         let pools = placement.pools.iter();
         let mut head: String = pools.map(|pool| summary(&placement, pool)).collect();
+        head.extend(note_on_moves(&selected));
         head.extend(problems.iter().map(|problem| line("problem:", problem)));
         let tables = [head, tenants(&owners)]
             .into_iter()
@@ -122,13 +123,21 @@ fn problems_of_pools(placement: &Placement, reports: &[serde_json::Value]) -> Ve
         shards_of(pool_of(placement, shard)?)
             .contains(&shard)
             .then(|| {
-                format!(
-                    "shard-{shard} does not report; it has {} Gateways",
-                    placement.gateways_on(shard)
-                )
+                let gateways = match placement.gateways_on(shard) {
+                    1 => "1 Gateway".to_owned(),
+                    count => format!("{count} Gateways"),
+                };
+                format!("shard-{shard} does not report; it has {gateways}")
             })
     });
     shortages.chain(silent).collect()
+}
+
+/// Explains why the two tables differ while Gateways move.
+fn note_on_moves(gateways: &[&GatewayPlacement]) -> Option<String> {
+    let is_moving = gateways.iter().any(|gateway| !gateway.joining.is_empty());
+    let text = "Gateways are moving; the row of a tenant has their destination, and that of a Gateway has the shards and the pool that serve it now";
+    is_moving.then(|| line("note:", text))
 }
 
 /// The line with the size, the load and the zones of a pool.

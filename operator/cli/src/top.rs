@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 use std::time::Duration;
 
+use api_admin::installation::TenantPlacement;
 use serde_json::Value;
 
 use crate::client::Client;
 use crate::objects::{list, text};
-use crate::placement::shard_list;
+use crate::placement::{self, shard_list};
 use crate::shards::{connected, pool_and_zone};
 use crate::table::render;
 
@@ -28,7 +29,11 @@ pub(crate) async fn top(
         let shards = shards(&reports);
         // The last report of another shard is not its current load.
         reports.retain(|report| connected(report) == "yes");
-        let tables = format!("{shards}\n{}", tenants(&reports, tenants_max, only));
+        // Only the leader has the placement, and the load is useful without it.
+        let placement = placement::read(client, None).await.ok();
+        let placed = placement.map_or(Vec::new(), |placement| placement.tenants);
+        let tenants = tenants(&reports, &placed, tenants_max, only);
+        let tables = format!("{shards}\n{tenants}");
         if once || !std::io::stdout().is_terminal() {
             return Ok(tables);
         }
@@ -73,7 +78,12 @@ fn shards(reports: &[Value]) -> String {
     )
 }
 
-fn tenants(reports: &[Value], tenants_max: usize, only: Option<&str>) -> String {
+fn tenants(
+    reports: &[Value],
+    placed: &[TenantPlacement],
+    tenants_max: usize,
+    only: Option<&str>,
+) -> String {
     let mut by_tenant: BTreeMap<String, BTreeMap<u64, &Value>> = BTreeMap::new();
     for report in reports {
         for usage in list(&report["usage"]["tenants"]) {
@@ -91,10 +101,18 @@ fn tenants(reports: &[Value], tenants_max: usize, only: Option<&str>) -> String 
         .take(tenants_max)
         .map(|(name, by_shard)| {
             let total = |field| sum(by_shard.values().copied(), field).to_string();
-            let limits: BTreeSet<&str> = by_shard
+            let budgets = by_shard
                 .values()
-                .filter_map(|usage| usage["limitedBy"].as_str())
-                .collect();
+                .filter_map(|usage| usage["limitedBy"].as_str());
+            let resources = placed
+                .iter()
+                .filter(|tenant| tenant.id == name)
+                .filter_map(|tenant| tenant.lacking_resource.as_deref());
+            let mut limits: BTreeSet<&str> = budgets.chain(resources).collect();
+            // The operator names the resource only if the shortage lasts.
+            if limits.is_empty() && sum(by_shard.values().copied(), "refusedPerSec") > 0 {
+                limits.insert("full shard");
+            }
             vec![
                 name,
                 total("cpuMillis") + "m",

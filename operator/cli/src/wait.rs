@@ -53,8 +53,17 @@ struct Waiting<'w> {
     output: Output,
     /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
     skips_other_classes: bool,
-    /// The objects with warnings, which are checked again later. With `None`, warnings are printed at once.
-    warned: Option<Vec<Id>>,
+    /// With `None`, each object is printed when it has reached its goals.
+    unconfirmed: Option<Unconfirmed>,
+}
+
+/// The objects that have reached their goals, and are checked again before they are printed.
+#[derive(Default)]
+struct Unconfirmed {
+    ids: Vec<Id>,
+    has_warnings: bool,
+    /// Whether there is no other object that could change its status.
+    is_only_object: bool,
 }
 
 #[derive(Default)]
@@ -116,15 +125,22 @@ pub(crate) async fn until_served(
     Box::pin(skip_unserved_ingresses(client, &mut ids, true)).await?;
     let mut waiting = Waiting {
         output,
-        warned: Some(Vec::new()),
+        unconfirmed: Some(Unconfirmed {
+            is_only_object: ids.len() == 1,
+            ..Unconfirmed::default()
+        }),
         ..Waiting::new(goals, ids, true)?
     };
     waiting.run(client, None, end).await;
     // A changed annotation gives no new generation, so a refusal can be that of the previous version. And a warning can be about an object that follows.
-    let mut doubtful = waiting.warned.take().unwrap_or_default();
+    let unconfirmed = waiting.unconfirmed.take().unwrap_or_default();
+    if unconfirmed.has_warnings || !waiting.failures.is_empty() {
+        tokio::time::sleep(SETTLE).await;
+    }
+    // The status of an unchanged object can be older than the change of another one.
+    let mut doubtful = unconfirmed.ids;
     doubtful.extend(waiting.failures.drain(..).map(|(id, _)| id));
     if !doubtful.is_empty() {
-        tokio::time::sleep(SETTLE).await;
         let pending = doubtful.into_iter().map(|id| (id, Pending::default()));
         waiting.objects.extend(pending);
         waiting.run(client, None, end).await;
@@ -221,7 +237,7 @@ impl<'w> Waiting<'w> {
         Ok(Self {
             goals,
             skips_other_classes: ids.len() > 1,
-            warned: None,
+            unconfirmed: None,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
             output: Output::default(),
@@ -312,8 +328,11 @@ impl<'w> Waiting<'w> {
             self.goals
                 .verdict(id.resource, observation, pending.uid.as_deref())
         }) {
-            Verdict::Met(message, problems) => match &mut self.warned {
-                Some(warned) if !problems.is_empty() => warned.push(id.clone()),
+            Verdict::Met(message, problems) => match &mut self.unconfirmed {
+                Some(unconfirmed) if !unconfirmed.is_only_object || !problems.is_empty() => {
+                    unconfirmed.ids.push(id.clone());
+                    unconfirmed.has_warnings |= !problems.is_empty();
+                }
                 _ => {
                     self.output.progress(&format!("{id} {message}"));
                     for problem in problems {

@@ -104,9 +104,39 @@ fn a_plan_does_not_guess_what_the_manifests_lack() {
     let moves = "moves from pool default to pool b; its address can change";
     expect(plan(old, new, ""), 3, &[moves]);
     let classes = plan(gateway("a"), gateway("b"), "");
-    expect(classes, 0, &["its pool can change; its address can change"]);
+    let lines = [
+        "its pool can change; its address can change",
+        "GatewayClass b is not in the manifests",
+    ];
+    expect(classes, 3, &lines);
     let (_, unchanged) = plan(gateway("a"), gateway("a"), "");
     assert!(!unchanged.contains("address"), "{unchanged}");
+}
+
+#[test]
+fn a_plan_tells_a_deleted_pool_from_a_deleted_class() {
+    let internal = pool(
+        "a",
+        "service: {type: ClusterIP}, allowedClients: [{podSelector: {}}]",
+    );
+    let route = "---\n{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: app, namespace: shop},
+        spec: {parentRefs: [{name: web}], rules: [{backendRefs: [{name: app, port: 80}]}]}}\n";
+    let served = pool("default", "") + &gateway("a") + route;
+    let old = served.clone() + &internal + &class("a");
+
+    let (code, text) = plan(old.clone(), served.clone() + &class("a"), "");
+    assert!(
+        !text.contains("loses") && !text.contains("address"),
+        "{text}"
+    );
+    expect((code, text), 0, &["the Gateway stays where it is served"]);
+
+    let cause = "Gateway shop/web is no longer served, because GatewayClass a does not exist";
+    expect(
+        plan(old, served + &internal, ""),
+        0,
+        &["loses its route", cause],
+    );
 }
 
 #[test]
@@ -192,6 +222,98 @@ fn check_and_plan_report_a_refused_class_or_pool() {
         0,
         &["shardway-system/b: no GatewayClass of the input refers to it"],
     );
+}
+
+#[test]
+fn check_names_the_mistake_in_a_pool() {
+    let check = |text: String| run("check --strict all.yaml", &[("all.yaml", text)]);
+    let with = |spec: &str| check(pool("a", spec) + &class("a") + &gateway("a"));
+    expect(
+        with("allowedClients: [{ipBlock: {cidr: 10.0.0.0/8}}]"),
+        0,
+        &[],
+    );
+    for typo in [
+        "{ipBlok: {cidr: 10.0.0.0/8}}",
+        "{podSelector: {matchLabel: {a: b}}}",
+    ] {
+        let spec = format!("allowedClients: [{{podSelector: {{}}}}, {typo}]");
+        expect(
+            with(&spec),
+            1,
+            &["spec.allowedClients[1]: it has an unknown field"],
+        );
+    }
+    let (code, text) = with("shard: 2");
+    assert!(!text.contains("does not exist"), "{text}");
+    expect((code, text), 1, &["ShardPool shardway-system/a is invalid"]);
+
+    expect(check(pool("only", "shards: 3")), 0, &[]);
+    for spec in ["shards: 0", "image: next"] {
+        expect(
+            check(pool("canary", spec)),
+            1,
+            &["it becomes the main pool"],
+        );
+        expect(check(pool("canary", spec) + &class("canary")), 0, &[]);
+        expect(check(pool("default", spec)), 0, &[]);
+    }
+}
+
+#[test]
+fn a_refused_class_gets_advice_that_can_be_followed() {
+    let tenant = |classes: &str| {
+        format!(
+            "---\n{{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {{name: shop}}, spec: {{gatewayClasses: [{classes}],
+              hostnames: [shop.test], namespaces: {{matchLabels: {{kubernetes.io/metadata.name: shop}}}}}}}}\n"
+        )
+    };
+    let none = class_with("a", "") + &gateway("a") + &tenant("");
+    let advice = "may not use GatewayClass a or any other class; ask";
+    expect(run("check all.yaml", &[("all.yaml", none)]), 1, &[advice]);
+
+    let ingress = "---\n{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web, namespace: shop}, spec: {ingressClassName: shardway,
+        rules: [{host: shop.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: app, port: {number: 80}}}}]}}]}}\n";
+    let [old, new] = ["shardway-shared", "other"].map(|classes| tenant(classes) + ingress);
+    let advice = "Ingress shop/web: spec.ingressClassName: the tenant may not use GatewayClass shardway-shared, which serves all Ingresses; ask";
+    expect(
+        run("check all.yaml", &[("all.yaml", new.clone())]),
+        1,
+        &[advice],
+    );
+    let (_, text) = plan(old, new, "");
+    assert!(
+        text.contains(advice) && text.contains("the Ingress stays"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_commands_explain_refusals_moves_and_the_shards_of_a_deleted_pool() {
+    let usage = |tenant: &str, refused: u32| json!({"tenant": tenant, "refusedPerSec": refused});
+    let tenants = [
+        usage("namespace/shop", 0),
+        usage("namespace/new", 7),
+        usage("namespace/calm", 0),
+    ];
+    let shardway = operator(json!({
+        "shards": [{"shard": 0, "connected": true, "usage": {"tenants": tenants}}, {"shard": 1, "connected": false}, {"shard": 2000, "connected": true}],
+        "placement": {
+            "pool": size(2),
+            "usable": [0, 1],
+            "tenants": [{"tenant": "namespace/shop", "tier": "Shuffle", "gateways": 1, "shards": [1], "allShards": 0, "someShards": 0, "limitedBy": "connections"}],
+            "gateways": [{"gateway": "shop/web", "tenant": "namespace/shop", "shards": [0], "joining": [1], "leaving": []}],
+        },
+    }));
+    let rows = [
+        "namespace/shop 0m 0 0 0 0 connections\n",
+        "namespace/new 0m 0 7 0 0 full shard\n",
+        "namespace/calm 0m 0 0 0 0\n",
+    ];
+    expect(shardway("top"), 0, &rows);
+    let lines = ["note: Gateways are moving", "it has 1 Gateway\n"];
+    expect(shardway("placement shop/web"), 0, &lines);
+    expect(shardway("drain 2000"), 1, &["its pool is deleted"]);
 }
 
 /// Starts an admin endpoint with these answers, and returns a function that runs a command against it.

@@ -1,6 +1,7 @@
 //! What the leader reports about each pool.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use api::{PoolKey, PoolNumber, ShardId};
 use api_pool::PoolSize;
@@ -12,6 +13,8 @@ use operator_scaling::{Demand, Repairs, ShardReports};
 
 /// Tenants of one pool whose shortage `shardway status` names.
 const SHORTAGES_MAX: usize = 10;
+/// Time for a new shard to report, before that is a problem.
+const START_TIME: Duration = Duration::from_secs(10);
 
 /// One pool, at most a second ago.
 #[derive(Debug)]
@@ -28,18 +31,26 @@ pub struct PoolOverview {
     pub drained: BTreeSet<ShardId>,
     /// The shards of its tenants.
     pub assignments: Assignments,
+    /// The new shards that have not reported yet, each with the time since which it is expected.
+    starting: BTreeMap<ShardId, Duration>,
     reporting_shards: usize,
     utilization: Demand,
     repairs: Repairs,
 }
 
 impl PoolOverview {
-    /// Returns all pools, the main one first. Cost: O(tenants).
-    pub(crate) fn all(planner: &Planner, reports: &ShardReports) -> Vec<Self> {
+    /// Returns all pools, the main one first. `before` is the last result. Cost: O(tenants).
+    pub(crate) fn all(
+        planner: &Planner,
+        reports: &ShardReports,
+        before: &[Self],
+        now: Duration,
+    ) -> Vec<Self> {
         let pools = planner.pools().map(|(number, pool)| {
             let drained = pool.sizing().into_iter().flat_map(|sizing| &sizing.drained);
-            Self {
+            let mut overview = Self {
                 number,
+                starting: BTreeMap::new(),
                 name: planner.pool_name(number),
                 key: planner.pool_key(number),
                 size: pool.size().cloned(),
@@ -52,9 +63,35 @@ impl PoolOverview {
                 reporting_shards: reports.range(number.range()).count(),
                 utilization: pool.scaler().utilization(),
                 repairs: pool.scaler().repairs(),
-            }
+            };
+            let before = before.iter().find(|pool| pool.number == number);
+            overview.find_starting(before, reports, now);
+            overview
         });
         pools.collect()
+    }
+
+    fn find_starting(&mut self, before: Option<&Self>, reports: &ShardReports, now: Duration) {
+        let known = match before {
+            Some(before) if before.size.is_some() => before.shards().count(),
+            // The main pool is older than each leader.
+            Some(_) | None if self.number == PoolNumber::MAIN => return,
+            Some(_) | None => 0,
+        };
+        let starting = self.shards().enumerate().filter_map(|(position, shard)| {
+            let since = if position < known {
+                *before?.starting.get(&shard)?
+            } else {
+                now
+            };
+            (!reports.contains_key(&shard) && now < since + START_TIME).then_some((shard, since))
+        });
+        self.starting = starting.collect();
+    }
+
+    /// Whether a shard is so new that it need not report yet.
+    pub fn is_starting(&self, shard: ShardId) -> bool {
+        self.starting.contains_key(&shard)
     }
 
     /// The shards that it must have.
@@ -123,5 +160,45 @@ impl PoolOverview {
                 1.0,
             );
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_shard_has_ten_seconds_for_its_first_report() {
+        let (number, mut before) = (PoolNumber(1), None);
+        let mut starting = |second, shards, reporting| {
+            let mut pool = PoolOverview {
+                number,
+                name: String::new(),
+                key: None,
+                size: Some(PoolSize {
+                    shards,
+                    ..PoolSize::default()
+                }),
+                drained: BTreeSet::new(),
+                assignments: Assignments::default(),
+                starting: BTreeMap::new(),
+                reporting_shards: 0,
+                utilization: Demand::default(),
+                repairs: Repairs::default(),
+            };
+            let reports = number.shards(reporting);
+            let reports = reports
+                .map(|shard| (shard, std::sync::Arc::default()))
+                .collect();
+            pool.find_starting(before.as_ref(), &reports, Duration::from_secs(second));
+            let shards: Vec<u32> = pool.starting.keys().map(|shard| shard.0).collect();
+            before = Some(pool);
+            shards
+        };
+        assert_eq!(starting(0, 2, 0), [1000, 1001]);
+        assert_eq!(starting(1, 2, 1), [1001]);
+        assert_eq!(starting(9, 3, 0), [1001, 1002]);
+        assert_eq!(starting(10, 3, 0), [1002]);
+        assert!(starting(19, 3, 0).is_empty());
     }
 }

@@ -50,7 +50,8 @@ impl Pipeline {
             services.publish_failures();
             services.scale_workloads(self.planner.check_workloads(now, &reports));
         }
-        let pools = PoolOverview::all(&self.planner, &reports);
+        let before = Arc::clone(&self.metrics.overview.read().pools);
+        let pools = PoolOverview::all(&self.planner, &reports, &before, now);
         let mut overview = self.metrics.overview.write();
         overview.pools = Arc::new(pools);
         overview.omitted_rates =
@@ -121,6 +122,8 @@ impl Pipeline {
         let mut sizing = spec.as_ref().map_or_else(|| flags.clone(), Sizing::of);
         sizing.shards = sizing.shards.min(flags.shards);
         sizing.shards_max = sizing.shards_max.map(|max| max.min(flags.shards));
+        sizing.is_limited_by_flag =
+            sizing.shards.max(sizing.shards_max.unwrap_or(0)) == flags.shards;
         self.planner.set_sizing(sizing);
     }
 }

@@ -5,6 +5,7 @@ mod held;
 mod ingress;
 mod listener_sets;
 mod pace;
+mod pool_moves;
 mod written;
 
 use std::borrow::Cow;
@@ -36,6 +37,7 @@ use serde_json::Value;
 pub(crate) use self::backends::routes_without_endpoints;
 use self::listener_sets::{SetRollout, listener_sets_of};
 pub(crate) use self::pace::Pace;
+use self::pool_moves::PoolMoves;
 use crate::progress::{Progress, Served, waiting_reason};
 use crate::services::GatewayServices;
 
@@ -62,6 +64,7 @@ pub(crate) struct StatusProjector {
     reconciling: Mutex<BTreeMap<GatewayKey, BTreeSet<ObjectKey>>>,
     /// Only for Gateways with ListenerSets.
     set_rollouts: Mutex<BTreeMap<GatewayKey, SetRollout>>,
+    pub(crate) pool_moves: PoolMoves,
     /// The last rendered status of each Tenant.
     tenants: BTreeMap<String, TenantStatus>,
 }
@@ -93,6 +96,7 @@ impl StatusProjector {
             waiting: None,
             reconciling: Mutex::default(),
             set_rollouts: Mutex::default(),
+            pool_moves: PoolMoves::default(),
             tenants: BTreeMap::new(),
         }
     }
@@ -250,6 +254,7 @@ impl StatusProjector {
         self.waiting = None;
         self.reconciling.get_mut().clear();
         self.set_rollouts.get_mut().clear();
+        self.pool_moves = PoolMoves::default();
         self.tenants.clear();
         self.outdated.clear();
         self.statuses.write().discard_unsaved();
@@ -414,6 +419,7 @@ impl StatusProjector {
             unreachable: view
                 .services
                 .map_or(Vec::new(), |services| services.unreachable(key).to_vec()),
+            pool_move: self.pool_moves.describe(view.planner, key),
             committed: progress.committed,
             propagated: progress.propagated,
             waiting: refused

@@ -11,7 +11,7 @@ pub(crate) const STUCK_AFTER: Duration = Duration::from_secs(10);
 /// The leader answers most refusals at once, with another port.
 const REFUSED_AFTER: Duration = Duration::from_secs(1);
 /// Gateways that get a line of their own.
-const LINES_MAX: usize = 20;
+pub(crate) const LINES_MAX: usize = 20;
 
 /// The Gateways whose changes do not arrive.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

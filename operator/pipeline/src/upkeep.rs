@@ -73,16 +73,32 @@ impl Pipeline {
             if let Some(services) = &self.services {
                 services.publish_usage(&self.planner);
             }
+            self.report_ended_pool_moves();
+        }
+    }
+
+    fn report_ended_pool_moves(&mut self) {
+        let ended = self.status.pool_moves.take_ended(&self.planner);
+        if !ended.is_empty() {
+            let objects = ended
+                .iter()
+                .flat_map(|gateway| self.statuses_affected_by(gateway));
+            self.update_statuses(objects.collect());
         }
     }
 
     /// Finds the changes that do not arrive, repairs shards from a lost history, and changes the format level. Call it each second.
     pub(crate) async fn check_delivery(&mut self) {
-        let stuck = self.stuck.check(
+        let mut stuck = self.stuck.check(
             self.status.progress.gateways(),
             |gateway| self.planner.versions().is_on_trial(gateway),
             self.started.elapsed(),
         );
+        self.report_ended_pool_moves();
+        let now = self.started.elapsed();
+        stuck
+            .problems
+            .extend(self.status.pool_moves.problems(&self.planner, now));
         self.metrics.overview.write().stuck = stuck;
         self.publish_external_auth();
         self.admit_lost_shards().await;

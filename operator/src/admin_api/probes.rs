@@ -81,10 +81,14 @@ impl AdminApi {
 
     /// A line for each shard of a pool that does not report. Only the leader knows them.
     pub(super) fn shard_problems(&self) -> Vec<String> {
-        let shards = self
-            .shards()
-            .into_iter()
-            .filter(|shard| shard["expected"] == true);
+        let shards = self.shards().into_iter();
+        // After the shards, so that each expected one is in these pools.
+        let pools = self.pools();
+        let is_starting = |shard: &Value| {
+            let shard = serde_json::from_value::<u32>(shard["shard"].clone());
+            shard.is_ok_and(|shard| pools.iter().any(|pool| pool.is_starting(ShardId(shard))))
+        };
+        let shards = shards.filter(|shard| shard["expected"] == true && !is_starting(shard));
         let missing = shards.filter(|shard| shard["connected"] == false || shard["silent"] == true);
         missing
             .map(|shard| {

@@ -1,6 +1,6 @@
 //! The ShardPools of the input: which one is the main pool, and which ones would serve nothing.
 
-use api::{Kind, ObjectKey, PoolKey, Problem};
+use api::{Kind, ObjectKey, PoolKey, Problem, problem};
 use api_pool::{DEFAULT_POOL, PARAMETERS_KEY, ParametersError, ShardPoolSpec};
 use operator_index::Index;
 use operator_objects::spec::ShardPool;
@@ -32,12 +32,36 @@ pub(super) fn problems(index: &Index) -> Vec<(ObjectKey, Problem, bool)> {
             continue;
         }
         problems.extend(mistake(pool).map(|problem| (key.clone(), problem, true)));
-        if main != Some(key_of(pool)) && !is_named(index, pool) {
+        if is_named(index, pool) {
+            continue;
+        }
+        if main != Some(key_of(pool)) {
             let message = "no GatewayClass of the input refers to it, so it gets no shards and no Gateways; name it in spec.parametersRef of a class";
+            problems.push((key, Problem::invalid(message), false));
+        } else if pool.meta.name != DEFAULT_POOL && looks_additional(pool) {
+            let message = "no GatewayClass of the input refers to it, and there is no ShardPool default, so in a folder it becomes the main pool; name it in spec.parametersRef of a class";
             problems.push((key, Problem::invalid(message), false));
         }
     }
     problems
+}
+
+/// Returns the first entry of each `spec.allowedClients` that would lock all clients out.
+pub(super) fn invalid_clients(index: &Index) -> impl Iterator<Item = (ObjectKey, Problem)> {
+    index.pools().filter_map(|pool| {
+        let position = operator::invalid_client(pool.spec["allowedClients"].as_array()?)?;
+        let problem = problem!(
+            "spec.allowedClients[{position}]",
+            "it has an unknown field or a wrong type, so no client can connect; use ipBlock, namespaceSelector and podSelector as in a NetworkPolicy"
+        );
+        let key = Kind::ShardPool.object(&pool.meta.namespace, &pool.meta.name);
+        Some((key, problem))
+    })
+}
+
+/// The only pool of an installation can have any name. It rarely has its own image, or no shards.
+fn looks_additional(pool: &ShardPool) -> bool {
+    !pool.spec["image"].is_null() || pool.spec["shards"] == 0
 }
 
 fn mistake(pool: &ShardPool) -> Option<Problem> {

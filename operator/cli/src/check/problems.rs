@@ -68,9 +68,14 @@ pub(super) fn find(mut manifests: Manifests) -> Findings {
     for problem in std::mem::take(&mut loaded.problems) {
         findings.add_from_file(problem, index, &mut locator);
     }
+    for (key, problem) in pools::invalid_clients(index) {
+        findings
+            .problems
+            .extend(locator.problem(key, &problem, true));
+    }
     findings.own.clone_from(&findings.problems);
 
-    let translation = translate(index);
+    let translation = Translation::full_with(index, settings(index));
     let mut served = Vec::new();
     for (key, status) in translation
         .statuses()
@@ -233,12 +238,12 @@ impl Findings {
     }
 }
 
-pub(crate) fn translate(index: &Index) -> Translation {
-    let settings = Settings {
+/// Returns the settings of the installation that the input describes.
+pub(crate) fn settings(index: &Index) -> Settings {
+    Settings {
         pool: pools::main_pool(index),
         ..Settings::default()
-    };
-    Translation::full_with(index, settings)
+    }
 }
 
 fn limited_backends(translation: &Translation, route: &RouteKey) -> Option<api::Problem> {

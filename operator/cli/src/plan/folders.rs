@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use anyhow::{bail, ensure};
-use api::{Kind, ObjectKey, Timestamp};
+use api::{GatewayKey, Kind, ObjectKey, Timestamp};
 use api_admin::plan::{NotCompared, Plan};
 use api_admin::{ObjectRef, Scope};
 use operator::Exposures;
@@ -19,7 +19,7 @@ use operator_objects::version::Version;
 use operator_objects::{Batch, Decoded, Provenance, manifest};
 use operator_source::{Manifests, placeholder_secret};
 use operator_status::status_problems;
-use operator_translate::Translation;
+use operator_translate::{ServedAs, Translation};
 use serde_json::json;
 
 use crate::check;
@@ -103,10 +103,14 @@ pub(super) fn compare(from: &[PathBuf], to: &[PathBuf], scope: &Scope) -> anyhow
     sides
         .iter_mut()
         .for_each(|side| side.extend(placeholders.clone()));
+    // As in an installation, a served Gateway stays if its class is refused.
+    let mut served = BTreeMap::new();
     let [
         (before, old_problems, exposed_before),
         (after, mut new_problems, exposed_after),
-    ] = sides.each_ref().map(|side| translate(side, &placeholders));
+    ] = sides
+        .each_ref()
+        .map(|side| translate(side, &placeholders, &mut served));
     new_problems.retain(|key, _| !placeholders.contains_key(key));
     let mut plan = Change {
         objects: &changed,
@@ -274,9 +278,21 @@ fn index_of<'a>(objects: impl Iterator<Item = &'a Object>) -> (Index, Served) {
     (index, ingresses)
 }
 
-fn translate(objects: &Objects, placeholders: &Objects) -> (State, Problems, Exposures) {
+/// Translates the state that follows one with the `served` Gateways, and replaces these by its own.
+fn translate(
+    objects: &Objects,
+    placeholders: &Objects,
+    served: &mut BTreeMap<GatewayKey, ServedAs>,
+) -> (State, Problems, Exposures) {
     let (index, ingresses) = index_of(objects.values());
-    let translation: Translation = check::translate(&index);
+    let mut translation = Translation::with(check::settings(&index));
+    translation.restore_served(std::mem::take(served));
+    translation.update_without_entries(&index, Dirty::all(&index));
+    served.extend(
+        translation
+            .gateways()
+            .filter_map(|gateway| Some((gateway.clone(), translation.served_as(gateway)?))),
+    );
     let state = translation
         .gateways()
         .map(|gateway| (gateway.clone(), translation.entries(gateway)));

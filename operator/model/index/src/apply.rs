@@ -107,6 +107,7 @@ impl Index {
                 dirty.mark_parents(self.links.parents_by_secret.of(&secret).cloned());
             }
             Kind::RouteFilter | Kind::XBackend => self.mark_extension(key, dirty),
+            Kind::ShardPool => self.mark_users_of_missing_pool(key, dirty),
             Kind::ConfigMap | Kind::ClusterTrustBundle => {
                 self.mark_content(key, dirty);
                 let gateways = self.links.gateways_by_config_map.of(key);
@@ -130,7 +131,6 @@ impl Index {
             | Kind::BackendTrafficPolicy
             | Kind::Namespace
             | Kind::EndpointSlice
-            | Kind::ShardPool
             | Kind::Rollback
             | Kind::Tenant
             | Kind::Ingress

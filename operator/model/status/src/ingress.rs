@@ -134,6 +134,13 @@ fn of_gateway(defect: Defect) -> Defect {
             "auth-tls-secret"
         }
         types::RESOLVED_REFS | types::DEGRADED => "spec.tls",
+        _ if defect.problems.iter().any(|problem| {
+            let mut names = problem.field.names();
+            names.any(|name| name == "gatewayClassName")
+        }) =>
+        {
+            "spec.ingressClassName"
+        }
         _ => "spec.rules",
     };
     with_field(field, defect)

@@ -28,7 +28,7 @@ use self::listeners::{ListenerContext, Listeners, translate_listeners};
 use crate::certificate::Certificates;
 use crate::infrastructure::{GatewayInfrastructure, config_map, infrastructure, restrict};
 use crate::listener::ListenerSource;
-use crate::pool::{ServedAs, is_ours, pool_of_gateway};
+use crate::pool::{ServedAs, is_ours, pool_of_gateway, while_staying};
 use crate::problem::Problem;
 use crate::siblings::Siblings;
 use crate::status::{Condition, GatewayStatus, ListenerStatus, gateway_object, newest_generation};
@@ -170,14 +170,11 @@ pub(crate) fn translate_gateway(
         Ok(_) if keeps_service && served.is_some() => {}
         Ok(pool) => output.pool = Some(pool),
         Err(problem) => {
-            let message = format!("{problem}; until then, the Gateway stays where it is served");
+            let problem = while_staying(gateway, problem);
             let generation = gateway.meta.generation;
             let conditions = &mut output.status.conditions;
             conditions.retain(|condition| condition.type_ != types::ACCEPTED);
-            conditions.insert(
-                0,
-                Condition::no(types::ACCEPTED, problem.reason, message, generation),
-            );
+            conditions.insert(0, Condition::problem(types::ACCEPTED, &problem, generation));
         }
     }
     telemetry::apply(view, settings, key, &mut output);

@@ -5,6 +5,7 @@
 
 use api::condition::Reason;
 use api::{GatewayKey, Kind, POOL_GROUP, PoolKey, PoolName};
+use api_pool::DEFAULT_POOL;
 use api_snapshot::Level;
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::tenancy::Sharing;
@@ -91,6 +92,20 @@ pub(crate) fn is_ours(class: &GatewayClass, settings: &Settings) -> bool {
     class.controller_name == settings.controller_name
 }
 
+fn is_of_ingresses(gateway: &Gateway) -> bool {
+    gateway.meta.uid == api::ingress::DERIVED_GATEWAY_UID
+}
+
+/// Adds to the problem of a refused class that the Gateway is still served.
+pub(crate) fn while_staying(gateway: &Gateway, mut problem: Problem) -> Problem {
+    problem.text += if is_of_ingresses(gateway) {
+        "; until then, the Ingress stays where it is served"
+    } else {
+        "; until then, the Gateway stays where it is served"
+    };
+    problem
+}
+
 /// Returns the pool of a Gateway.
 ///
 /// # Errors
@@ -107,9 +122,17 @@ pub(crate) fn pool_of_gateway(
         .gateway_classes()
         .filter(|allowed| !allowed.contains(name))
     {
-        let list = join_by(", ", allowed.iter().map(String::as_str));
+        // An Ingress cannot choose the class of its Gateway.
+        let alternatives = if is_of_ingresses(gateway) {
+            ", which serves all Ingresses;".to_owned()
+        } else if allowed.is_empty() {
+            " or any other class;".to_owned()
+        } else {
+            let list = join_by(", ", allowed.iter().map(String::as_str));
+            format!("; use one of [{list}], or")
+        };
         let message = format!(
-            "the tenant may not use GatewayClass {name}; use one of [{list}], or ask {} to add it to spec.gatewayClasses of the Tenant",
+            "the tenant may not use GatewayClass {name}{alternatives} ask {} to add it to spec.gatewayClasses of the Tenant",
             tenant.contact()
         );
         return Err(Problem::new(Reason::NotAllowed, message).at("spec.gatewayClassName"));
@@ -164,7 +187,11 @@ pub(crate) fn pool_of_class(
             "{given} does not belong to this installation; {fix}"
         )));
     }
+    let object = Kind::ShardPool.object(&key.namespace, &key.name);
     match view.pool(&key) {
+        None if view.rejected(&object).is_some() => {
+            Err(invalid(format!("{given} is invalid; correct it")))
+        }
         None => Err(invalid(format!(
             "{given} does not exist; create it or correct the reference"
         ))),
@@ -201,6 +228,24 @@ pub fn additional_pools<'v>(
             && !settings.is_main_pool(&key)
             && is_named(&key)
     })
+}
+
+/// Returns the key of the main pool. A folder need not have its ShardPool.
+pub fn main_pool(view: &Index, settings: &Settings) -> PoolKey {
+    if let Some(main) = &settings.pool {
+        return main.clone();
+    }
+    let key_of = |pool: &ShardPool| PoolKey::new(&pool.meta.namespace, &pool.meta.name);
+    let additional: Vec<PoolKey> = additional_pools(view, settings).map(key_of).collect();
+    let candidates = view
+        .pools()
+        .filter(|pool| !additional.contains(&key_of(pool)));
+    candidates
+        .min_by_key(|pool| (pool.meta.name != DEFAULT_POOL, pool.meta.created_at))
+        .map_or_else(
+            || PoolKey::new(settings.platform_namespace(), DEFAULT_POOL),
+            |pool| key_of(pool),
+        )
 }
 
 /// Returns the ShardPool of a Gateway in a cluster, also if its tenant may not use it.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use api::{GatewayKey, Revision, ShardId};
+use api::{GatewayKey, PoolName, PoolNumber, Revision, ShardId};
+use api_snapshot::tenancy::Sharing;
 use api_snapshot::{Fact, FactKey, RoutingSnapshot};
 use operator_placement::MoveStep;
 
@@ -36,6 +37,28 @@ impl Planner {
     /// Returns the Gateways for which [`Planner::is_overlapping`] has just ended.
     pub fn end_overlaps(&mut self, now: Duration) -> Vec<GatewayKey> {
         self.moves.end_overlaps(now)
+    }
+
+    /// Returns the names of the pool that still gets the clients of a Gateway and of the pool of
+    /// its class, if they differ.
+    pub fn unfinished_pool_move(&self, gateway: &GatewayKey) -> Option<[String; 2]> {
+        let wanted = match self.translation().pool(gateway)? {
+            PoolName::Main => None,
+            PoolName::Additional(name) => Some(name),
+        };
+        let is_wanted = |shard: &ShardId| {
+            self.pool(shard.pool())
+                .is_some_and(|pool| pool.name() == wanted)
+        };
+        let own = self.allocator.shards(gateway)?;
+        // A member is on the old and the new shards of its front, which decides where clients arrive.
+        let shards = match self.translation().sharing(gateway).and_then(Sharing::front) {
+            Some(front) if own.iter().any(is_wanted) => self.allocator.shards(front)?,
+            Some(_) | None => own,
+        };
+        let former = shards.iter().find(|shard| !is_wanted(shard))?.pool();
+        let wanted = wanted.map_or_else(|| self.pool_name(PoolNumber::MAIN), ToString::to_string);
+        Some([self.pool_name(former), wanted])
     }
 
     /// Number of Gateways that wait for their move, and that are moving.

@@ -291,8 +291,9 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
             let (needed, usable) = (pool.dedicated_needed() + pool.common_min(), pool.usable().len());
             let message = format!(
                 "the tier Dedicated needs a pool of {needed} shards, but {usable} are usable, so the tier Shuffle applies; raise spec.shards or \
-                 spec.autoscaling.maxShards of the ShardPool {}",
-                name()
+                 spec.autoscaling.maxShards of the ShardPool {}{}",
+                name(),
+                self.pool(number).and_then(|pool| pool.sizing()).map_or("", api_pool::Sizing::note_on_flag)
             );
             Some((Reason::NoResources, message))
         })

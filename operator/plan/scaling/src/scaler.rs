@@ -204,6 +204,11 @@ impl PoolScaler {
                 (self.size.shards >= max && has_started).then_some(Limit::ShardsMax)
             }
         };
+        let size_limit = if sizing.is_limited_by_flag {
+            size_limit.and(Some(Limit::Flag))
+        } else {
+            size_limit
+        };
         let observation = Observation {
             now,
             sizing,
@@ -381,7 +386,8 @@ impl PoolScaler {
         .to_owned();
         self.size.shortage = (needed > shards).then(|| {
             format!(
-                "the pool has {shards} shards, but needs {needed} because of {cause}; raise {field}"
+                "the pool has {shards} shards, but needs {needed} because of {cause}; raise {field}{}",
+                sizing.note_on_flag()
             )
         });
         if let Some(max) = sizing

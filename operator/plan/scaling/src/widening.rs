@@ -111,6 +111,10 @@ impl Widening {
                 .filter(|(hot, _)| 2 * hot > shards)
                 .map(|(_, resource)| resource);
             history.count(lacking.is_some());
+            if !observation.is_complete {
+                // A missing report does not show that a shortage has ended.
+                history.cool_seconds = 0;
+            }
             let limit = history.limit(observation, &assignment, is_on_all_common_shards, common);
             if history.hot_seconds.max(history.cool_seconds) >= SHORTAGE_SECONDS {
                 let shortage = lacking

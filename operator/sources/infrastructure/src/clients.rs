@@ -16,6 +16,14 @@ pub(crate) enum Clients {
     Invalid(usize),
 }
 
+/// Returns the index of the first entry of `spec.allowedClients` that is not a peer of a NetworkPolicy.
+pub fn invalid_client(entries: &[Value]) -> Option<usize> {
+    match Clients::of(entries) {
+        Clients::Invalid(index) => Some(index),
+        Clients::All | Clients::Only(_) => None,
+    }
+}
+
 impl Clients {
     /// Reads `spec.allowedClients`.
     pub(crate) fn of(entries: &[Value]) -> Self {

@@ -54,6 +54,7 @@ mod workloads;
 pub use api_pool::ServiceSettings;
 pub use backend_services::{BackendService, BackendServices};
 pub use class_finalizers::ClassFinalizers;
+pub use clients::invalid_client;
 pub use cluster_state::Served;
 pub use desired::{DesiredService, RequestedAddress};
 pub use failures::FailedWrite;

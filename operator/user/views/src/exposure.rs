@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use api::{GatewayKey, Kind, ObjectKey, PoolKey, PoolName, PortKey, Transport};
 use api_admin::Scope;
 use api_admin::plan::{LossEffect, LostRestriction, NotCompared, Plan, Requests};
-use api_pool::{DEFAULT_POOL, ServiceSettings, ServiceType};
+use api_pool::{ServiceSettings, ServiceType};
 use operator_index::Index;
-use operator_objects::spec::{GatewayAddress, ShardPool};
-use operator_translate::{Settings, Translation, additional_pools};
+use operator_objects::spec::GatewayAddress;
+use operator_translate::{Translation, main_pool};
 use serde_json::Value;
 
 use self::address::AddressChange;
@@ -22,6 +22,8 @@ use self::clients::Widening;
 #[derive(Debug)]
 pub struct Exposures {
     gateways: BTreeMap<GatewayKey, Exposure>,
+    /// The Gateways whose class does not exist, with its name.
+    missing_classes: BTreeMap<GatewayKey, String>,
     /// False without a cluster, where the settings of Services have no effect.
     has_services: bool,
 }
@@ -34,6 +36,8 @@ struct Exposure {
     is_class_known: bool,
     is_in_main_pool: bool,
     pool: PoolKey,
+    /// Whether the Gateway stays in an additional pool whose ShardPool is gone.
+    is_pool_deleted: bool,
     front: Option<GatewayKey>,
     addresses: Vec<GatewayAddress>,
     /// False if the next two fields lack the part of the pool or that of the Gateway.
@@ -56,8 +60,13 @@ impl Exposures {
             let exposure = Exposure::of(gateway, index, translation, &main_pool, is_assumed)?;
             Some((gateway.clone(), exposure))
         });
+        let missing_classes = index
+            .gateways()
+            .filter(|(_, gateway)| index.class(&gateway.class_name).is_none())
+            .map(|(key, gateway)| (key.clone(), gateway.class_name.clone()));
         Self {
             gateways: gateways.collect(),
+            missing_classes: missing_classes.collect(),
             has_services: translation.settings().pool.is_some(),
         }
     }
@@ -71,7 +80,17 @@ impl Exposures {
         scope: &Scope,
         plan: &mut Plan,
     ) {
-        let mut notes = Vec::new();
+        let unserved = after.missing_classes.iter().filter(|(gateway, _)| {
+            scope.contains(&gateway.namespace)
+                && (self.gateways.contains_key(*gateway) || is_served(gateway))
+        });
+        let mut notes: Vec<String> = unserved
+            .map(|(gateway, class)| {
+                format!(
+                    "Gateway {gateway} is no longer served, because GatewayClass {class} does not exist; correct the name, or create the class"
+                )
+            })
+            .collect();
         for (gateway, new) in &after.gateways {
             if !scope.contains(&gateway.namespace) {
                 continue;
@@ -86,19 +105,30 @@ impl Exposures {
                 }));
                 continue;
             };
+            if new.is_pool_deleted && old.pool == new.pool {
+                // It stays as it is served, and its status says so.
+                continue;
+            }
             let address = AddressChange::between(old, new);
             notes.extend(note(gateway, [old, new], &address, after.has_services));
             let widenings = clients::widenings(old, new);
             // An annotation or a class can make a load balancer internal.
             let can_be_published = widenings.is_empty()
-                && old.changes_pool(new)
+                && (old.changes_pool(new) || old.can_change_pool(new) || old.is_pool_deleted)
                 && address != AddressChange::Stays
                 && !(new.are_settings_known && new.service_type() == ServiceType::ClusterIp);
             plan.unknown.extend(can_be_published.then(|| NotCompared {
-                message: format!(
-                    "Gateway {gateway}: other clients may reach its address in pool {}",
-                    new.pool.name
-                ),
+                message: if new.is_class_known {
+                    format!(
+                        "Gateway {gateway}: other clients may reach its address in pool {}",
+                        new.pool.name
+                    )
+                } else {
+                    format!(
+                        "Gateway {gateway}: GatewayClass {} is not in the manifests; other clients may reach its pool, and if it does not exist, the Gateway is no longer served",
+                        new.class
+                    )
+                },
                 can_hide_loss: true,
             }));
             let losses = widenings.into_iter();
@@ -147,8 +177,12 @@ impl Exposure {
             settings.annotations.extend(own.annotations.clone());
             Some(settings)
         });
+        let is_in_main_pool = *pool_name == PoolName::Main;
+        // Only the main pool of a folder has the defaults without a ShardPool.
+        let has_defaults = is_in_main_pool && translation.settings().pool.is_none();
         Some(Self {
             are_settings_known: is_class_known
+                && (object.is_some() || has_defaults)
                 && settings.is_some()
                 && !is_assumed(&Kind::ShardPool.object(&pool.namespace, &pool.name)),
             service: settings.unwrap_or_default(),
@@ -159,7 +193,8 @@ impl Exposure {
                 .map(|own| own.addresses.clone())
                 .unwrap_or_default(),
             first_port: translation.ports(key).first().copied(),
-            is_in_main_pool: *pool_name == PoolName::Main,
+            is_in_main_pool,
+            is_pool_deleted: !is_in_main_pool && index.pool(&pool).is_none(),
             class,
             is_class_known,
             pool,
@@ -226,24 +261,6 @@ impl Exposure {
             client: client.map(|client| client.to_string()),
         })
     }
-}
-
-/// Returns the key of the main pool. A folder need not have its ShardPool.
-fn main_pool(index: &Index, settings: &Settings) -> PoolKey {
-    if let Some(main) = &settings.pool {
-        return main.clone();
-    }
-    let key_of = |pool: &ShardPool| PoolKey::new(&pool.meta.namespace, &pool.meta.name);
-    let additional: Vec<PoolKey> = additional_pools(index, settings).map(key_of).collect();
-    let candidates = index
-        .pools()
-        .filter(|pool| !additional.contains(&key_of(pool)));
-    candidates
-        .min_by_key(|pool| (pool.meta.name != DEFAULT_POOL, pool.meta.created_at))
-        .map_or_else(
-            || PoolKey::new(settings.platform_namespace(), DEFAULT_POOL),
-            |pool| key_of(pool),
-        )
 }
 
 /// Returns `None` if neither the pool nor the address changes.

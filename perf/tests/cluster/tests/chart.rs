@@ -113,6 +113,10 @@ fn the_error_for_an_invalid_value_contains_its_name() {
             "pool.allowedClients[0].ipBlock.cidr=10.0.0.0/8,networkPolicy.enabled=false",
             "pool.allowedClients needs",
         ),
+        (
+            "pools[0].name=a,pools[0].service.type=ClusterIP,pools[0].service.loadBalancerClass=a/b",
+            "pools[0].service.loadBalancerClass needs",
+        ),
         ("pools[0].shards=1", "name"),
         ("pools[0].name=default", "pools[0].name"),
         (

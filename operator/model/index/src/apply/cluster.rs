@@ -57,6 +57,26 @@ impl Index {
         }
     }
 
+    /// Without a valid version of a pool, the statuses say whether it is missing or rejected.
+    pub(super) fn mark_users_of_missing_pool(&self, key: &ObjectKey, dirty: &mut Dirty) {
+        if self
+            .pools
+            .contains_key(&PoolKey::new(&key.namespace, &key.name))
+        {
+            return;
+        }
+        for (name, class) in &self.classes {
+            let reference = class.parameters_ref.as_ref();
+            if reference.is_some_and(|reference| reference.name == key.name)
+                || class.front().is_some()
+            {
+                dirty.classes.insert(name.clone());
+                let gateways = self.links.gateways_by_class.of(name);
+                dirty.gateways.extend(gateways.cloned());
+            }
+        }
+    }
+
     /// The features that a GatewayClass supports depend on the installed CRDs.
     pub(super) fn set_crd(&mut self, name: &str, new: Option<Crd>, dirty: &mut Dirty) {
         let had_bundles = self.has_gated_kind(Kind::ClusterTrustBundle);

@@ -160,6 +160,11 @@ impl Listeners<'_> {
     /// `Programmed` of the whole object, once at least one of its listeners can be served. `subject` begins the message.
     pub(super) fn all_programmed(&self, subject: &str) -> Condition {
         let acknowledged = self.acknowledged(subject);
+        if let Some(message) = &self.facts.pool_move
+            && acknowledged.reason != Reason::Pending
+        {
+            return self.programmed_with_reason(true, message.clone());
+        }
         if acknowledged.reason != Reason::Programmed || self.facts.unreachable.is_empty() {
             return acknowledged;
         }

@@ -143,7 +143,8 @@ impl Translation {
         if old.map(|old| &old.acceptance) != Some(&new.acceptance) {
             update.mark_listener_sets(view, key);
         }
-        if old.map(|old| &old.status) != Some(&new.status) {
+        // `Programmed` reports a move to another pool.
+        if old.map(|old| (&old.status, &old.pool)) != Some((&new.status, &new.pool)) {
             update.statuses.insert(gateway_object(key));
         }
         self.compare_telemetry(view, key, [old, Some(new)], update);

@@ -165,8 +165,9 @@ impl Translation {
         (!excesses.is_empty()).then(|| {
             format!(
                 "{}; served objects stay, but new and larger ones are refused; delete or simplify some, or give the shards \
-                 more than {} (spec.resources.limits.memory of the ShardPool, or --memory-mib-max)",
+                 of {} more than {} (spec.resources.limits.memory of the ShardPool; without that field, --memory-mib-max)",
                 excesses.join(", and "),
+                self.pools_with(tenant, memory),
                 mib(bytes)
             )
         })
@@ -373,6 +374,29 @@ impl Translation {
         if pools.is_uniform() {
             return pools.smallest();
         }
+        let gateways = self.gateways_used_by(tenant).into_iter();
+        let memory = gateways.filter_map(|key| self.memory_at(key));
+        memory.min().unwrap_or_else(|| pools.largest())
+    }
+
+    /// Names the pools of a tenant whose shards have this memory.
+    fn pools_with(&self, tenant: &TenantId, memory: Memory) -> String {
+        let gateways = self.gateways_used_by(tenant).into_iter();
+        let names: BTreeSet<String> = gateways
+            .filter(|key| self.memory_at(key) == Some(memory))
+            .filter_map(|key| match self.pool(key)? {
+                PoolName::Main => Some(format!("pool {}", self.sizes.memory.main_name)),
+                PoolName::Additional(name) => Some(format!("pool {name}")),
+            })
+            .collect();
+        if names.is_empty() {
+            return "its pool".to_owned();
+        }
+        crate::problem::join_by(" and ", names.iter().map(String::as_str))
+    }
+
+    /// Returns the Gateways of a tenant, and those of its routes.
+    fn gateways_used_by(&self, tenant: &TenantId) -> BTreeSet<&GatewayKey> {
         let mut gateways = BTreeSet::new();
         for namespace in self.sizes.ledger.namespaces_of(tenant) {
             let later = self.gateways.range(GatewayKey::new(namespace, "")..);
@@ -382,8 +406,7 @@ impl Translation {
             let parents = routes.flat_map(|route| &route.status.parents);
             gateways.extend(parents.map(|parent| &parent.gateway));
         }
-        let memory = gateways.into_iter().filter_map(|key| self.memory_at(key));
-        memory.min().unwrap_or_else(|| pools.largest())
+        gateways
     }
 
     /// Returns the memory of the shards of a served Gateway. One that must stay where it is can be

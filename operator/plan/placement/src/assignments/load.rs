@@ -59,6 +59,8 @@ pub enum Limit {
     FixedSize,
     /// The pool has `autoscaling.maxShards`.
     ShardsMax,
+    /// The main pool of a folder has all shards of `--shards`.
+    Flag,
     /// The pool has grown, but its new shards do not report.
     NewShards,
 }
@@ -67,11 +69,16 @@ impl fmt::Display for Shortage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let fix = match self.limit {
             Limit::ShardsPerGateway => {
-                "raise spec.maxShardsPerGateway or spec.resources of the ShardPool"
+                "raise spec.maxShardsPerGateway of the ShardPool, or in a cluster spec.resources"
             }
-            Limit::FixedSize => "raise spec.shards or spec.resources of the ShardPool",
+            Limit::FixedSize => {
+                "raise spec.shards of the ShardPool, or in a cluster spec.resources"
+            }
             Limit::ShardsMax => {
-                "raise spec.autoscaling.maxShards or spec.resources of the ShardPool"
+                "raise spec.autoscaling.maxShards of the ShardPool, or in a cluster spec.resources"
+            }
+            Limit::Flag => {
+                "the pool is limited by --shards; raise that flag, and spec.shards if a ShardPool has fewer"
             }
             Limit::NewShards => "check why the new shards of the pool have not started",
         };

@@ -268,6 +268,7 @@ fn a_tenant_above_a_lower_limit_keeps_serving_and_is_warned() {
     for part in [
         "MiB in a shard",
         "the limit is 1.5 MiB",
+        "the shards of pool default",
         "resources.limits.memory",
     ] {
         assert!(message.contains(part), "{message}");
@@ -376,19 +377,21 @@ fn the_endpoints_of_a_tenant_have_a_limit_but_served_ones_stay() {
 }
 
 #[test]
-fn in_a_cluster_the_limit_follows_from_the_shard_pool() {
+fn the_limit_follows_from_the_shard_pool_also_without_a_cluster() {
     let pool = |memory: &str| {
         let spec = json!({"resources": {"limits": {"memory": memory}}});
         ours("ShardPool", "shardway-system/default", spec)
     };
-    let mut shop = Shop::new(Some(PoolKey::new("shardway-system", "default")));
-    shop.apply([pool("4Mi")]);
-    shop.report(64);
-    shop.apply(sites(&["a/r1", "a/r2", "a/r3", "b/r4", "b/r5"]));
-    assert_eq!(shop.served(), "a/r1 a/r2 a/r3 b/r4");
-    shop.assert_leaders_agree(64);
-    shop.apply([pool("0.5Gi")]);
-    assert_eq!(shop.served(), FIVE);
+    for main in [Some(PoolKey::new("shardway-system", "default")), None] {
+        let mut shop = Shop::new(main);
+        shop.apply([pool("4Mi")]);
+        shop.report(64);
+        shop.apply(sites(&["a/r1", "a/r2", "a/r3", "b/r4", "b/r5"]));
+        assert_eq!(shop.served(), "a/r1 a/r2 a/r3 b/r4");
+        shop.assert_leaders_agree(64);
+        shop.apply([pool("0.5Gi")]);
+        assert_eq!(shop.served(), FIVE);
+    }
 }
 
 #[test]

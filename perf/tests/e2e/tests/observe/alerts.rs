@@ -110,7 +110,8 @@ fn more_load_than_capacity() {
 #[test]
 #[ignore = "needs Prometheus and a collector: cargo xtask observe --test"]
 fn a_tenant_that_saturates_all_shards_of_a_fixed_pool() {
-    const SHORTAGE: &str = "its shards lack CPU, and it cannot get more of them; raise spec.shards";
+    const SHORTAGE: &str =
+        "its shards lack CPU, and it cannot get more of them; the pool is limited by --shards";
     let up = Observed::start_with(None, &[("SHARDWAY_CPU_MILLIS_MAX", "20")]);
     let admin = up.operator().unwrap()["admin"].as_str().unwrap().to_owned();
     let load = || drop(up.request("/bytes/1?[1-2000]", "--parallel"));

@@ -148,6 +148,12 @@ fn a_gateway_moves_between_pools_without_a_failed_request_and_starts_an_empty_on
     });
     assert!(failures.is_empty(), "{failures:?} of {sent:?}");
     assert!(!up.output().contains("restarting"), "{}", up.output());
+    let pools = up.shell(&format!(
+        "{}/shardway --data {} get shardpool -A 2>&1",
+        perf_e2e::bin().display(),
+        up.data.display()
+    ));
+    assert!(pools.contains("`shardway placement` shows"), "{pools}");
 }
 
 #[test]
@@ -173,4 +179,81 @@ fn a_pool_runs_from_the_start_and_again_after_its_deletion() {
     for pid in children {
         assert!(!fs::exists(format!("/proc/{pid}")).unwrap(), "{pid} runs");
     }
+}
+
+#[test]
+fn apply_and_status_report_a_move_that_does_not_end() {
+    let up = start("public", &pool("internal", "shards: 2"));
+    wait_for("the shards of the pool", || {
+        let shards: Value =
+            serde_json::from_str(&up.shardway(&["shards", "-o", "json"]).ok()?).ok()?;
+        let connected = shards
+            .as_array()?
+            .iter()
+            .filter(|shard| shard["connected"] == true);
+        (connected.count() == 4).then_some(())
+    });
+    let [first, second] = ["--id 1000", "--id 1001"].map(|flag| up.children(flag)[0]);
+    up.shell(&format!("kill -STOP {first} {second}"));
+
+    let moved = up.data.join("moved.yaml");
+    fs::write(&moved, gateway("internal")).unwrap();
+    let apply = up.shardway(&["apply", "-f", moved.to_str().unwrap(), "--timeout", "1s"]);
+    assert!(apply.is_err(), "{apply:?}");
+    wait_for("the status of the Gateway", || {
+        let error = up
+            .shardway(&["wait", "gateway", "web", "--timeout", "0"])
+            .err()?;
+        let message = "has not moved to pool internal yet; pool default still serves it";
+        error.contains(message).then_some(())
+    });
+    let problem = "Gateway default/web: its move to pool internal has waited";
+    wait_for("the problem", || {
+        up.shardway(&["status"])
+            .err()?
+            .contains(problem)
+            .then_some(())
+    });
+    request(&address(&up)).unwrap();
+
+    up.shell(&format!("kill -CONT {first} {second}"));
+    wait_for("the end of the move", || {
+        let served = up.shardway(&["wait", "gateway", "web"]).ok()?;
+        served.contains("shard-1000, shard-1001").then_some(())
+    });
+    wait_for("the end of the problem", || up.shardway(&["status"]).ok());
+}
+
+#[test]
+fn plan_does_not_pass_a_move_out_of_a_deleted_pool() {
+    let internal = pool("internal", "service: {type: ClusterIP}");
+    let up = start("internal", &internal);
+    let class = &internal[internal.rfind("---").unwrap()..];
+    up.edit("pools.yaml", |_| class.to_owned());
+    wait_for("the deletion", || {
+        let status = up.shardway(&["status"]).err()?;
+        status.contains("stays where it is served").then_some(())
+    });
+    let proposed = up.data.join("proposed.yaml");
+    let plan = |class: &str| {
+        fs::write(&proposed, gateway(class)).unwrap();
+        up.shardway(&["plan", "-f", proposed.to_str().unwrap()])
+    };
+    let public = plan("public").unwrap_err();
+    assert!(public.contains("other clients may reach"), "{public}");
+    let typo = plan("publc").unwrap();
+    assert!(typo.contains("GatewayClass publc does not exist"), "{typo}");
+}
+
+#[test]
+fn apply_reports_an_unchanged_object_as_the_other_ones_leave_it() {
+    let up = start("public", "");
+    let refused = up.data.join("refused.yaml");
+    let other_protocol = gateway("public").replace("protocol: HTTP", "protocol: TCP");
+    fs::write(&refused, format!("{APP}---\n{other_protocol}")).unwrap();
+    let output = up
+        .shardway(&["apply", "-f", refused.to_str().unwrap()])
+        .unwrap_err();
+    assert!(output.contains("error: HTTPRoute default/app"), "{output}");
+    assert!(!output.contains("Propagated: 2/2"), "{output}");
 }

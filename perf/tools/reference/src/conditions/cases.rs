@@ -523,7 +523,8 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         ],
         Reason::Partial => vec![
             yes(types::PROGRAMMED, "Gateway, ListenerSet, listener",
-                "Only some shards serve the Gateway, or shards that still get its connections have \
+                "Only some shards serve the Gateway, it has not moved to the pool of its class \
+                 yet, or shards that still get its connections have \
                  had no contact with the operator for 5 s. The message names them. The status \
                  stays True, because tools remove the DNS records of Gateways that are not \
                  programmed.")

@@ -7,7 +7,7 @@ use operator_index::Index;
 use serde_json::Value;
 
 use super::ledger::Account;
-use crate::{Settings, additional_pools};
+use crate::{Settings, additional_pools, main_pool};
 
 /// Each shard has at least this much memory.
 const SHARD_BYTES_MIN: usize = 4 * 1024 * 1024;
@@ -42,6 +42,8 @@ impl Memory {
 #[derive(Debug, Default)]
 pub(super) struct PoolMemory {
     pools: BTreeMap<PoolName, Memory>,
+    /// The name of the main pool for users.
+    pub(super) main_name: String,
     /// The last report of each pool; `None` if its shards have no limit.
     pub(super) reported: BTreeMap<PoolName, Option<u64>>,
     /// Whether there is a committed state, for which an earlier leader may have refused objects.
@@ -52,6 +54,7 @@ impl PoolMemory {
     /// Reads the ShardPools. Their limit comes before the reports, because each replica knows it
     /// from its start. Returns whether the memory of a pool has changed. Cost: O(pools × classes).
     pub(super) fn update(&mut self, view: &Index, settings: &Settings) -> bool {
+        self.main_name = main_pool(view, settings).name.to_string();
         let additional = additional_pools(view, settings)
             .map(|pool| PoolName::Additional(pool.meta.name.as_str().into()));
         let pools = additional.chain([PoolName::Main]).map(|pool| {
@@ -86,12 +89,12 @@ impl PoolMemory {
     }
 }
 
-/// Returns the memory limit in a ShardPool. Without a cluster, that field has no effect.
+/// Returns the memory limit in a ShardPool. It also applies without a cluster, so that a folder
+/// refuses the same objects as `shardway check` and as a cluster.
 fn declared_bytes(view: &Index, settings: &Settings, pool: &PoolName) -> Option<u64> {
-    let main = settings.pool.as_ref()?;
     let object = match pool {
-        PoolName::Main => view.pool(main),
-        PoolName::Additional(name) => view.pool(&PoolKey::new(&main.namespace, name)),
+        PoolName::Main => view.pool(&main_pool(view, settings)),
+        PoolName::Additional(name) => view.pool(&PoolKey::new(settings.platform_namespace(), name)),
     };
     quantity(&object?.spec["resources"]["limits"]["memory"])
 }

@@ -242,6 +242,8 @@ fn a_tenant_that_cannot_grow_has_a_shortage_with_its_cause() {
     for (shards, shards_max, limit) in [
         (4, None, Limit::FixedSize),
         (2, Some(4), Limit::ShardsMax),
+        (4, None, Limit::Flag),
+        (2, Some(4), Limit::Flag),
         (12, None, Limit::ShardsPerGateway),
     ] {
         for (tier, resource) in [
@@ -249,6 +251,7 @@ fn a_tenant_that_cannot_grow_has_a_shortage_with_its_cause() {
             (Tier::Dedicated, Resource::Cpu),
         ] {
             let mut site = Site::new(shards, shards_max);
+            site.sizing.is_limited_by_flag = limit == Limit::Flag;
             site.add(0, tier);
             site.load(0, resource, 20_000);
             site.run(70);
@@ -263,6 +266,21 @@ fn a_tenant_that_cannot_grow_has_a_shortage_with_its_cause() {
             assert_eq!(site.pool().shortages().count(), 0);
         }
     }
+}
+
+#[test]
+fn a_shortage_does_not_end_because_reports_are_missing() {
+    let mut site = Site::new(2, None);
+    site.add(0, Tier::Shuffle);
+    site.load(0, Resource::Connections, 20_000);
+    site.run(20);
+    for _ in 0..10 {
+        site.now += Duration::from_secs(1);
+        let (pool, reports) = (site.allocator.pool_mut(POOL), crate::ShardReports::new());
+        site.scaler
+            .observe(site.now, &site.sizing, &reports, pool, false);
+    }
+    assert_eq!(site.pool().shortages().count(), 1);
 }
 
 #[test]
