@@ -54,11 +54,11 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_TARGET_ADDRESS", value_name = "IP")]
     pub(crate) target_address: Option<IpAddr>,
 
-    /// Address at which the other shards reach this one with the counts of rate limits, over UDP [default: the target address]
+    /// Address at which the other shards reach this one, with the counts of rate limits and the clients of a sharded address [default: the target address]
     #[arg(long, env = "SHARDWAY_PEER_ADDRESS", value_name = "IP")]
     pub(crate) peer_address: Option<IpAddr>,
 
-    /// Port on the peer address; 0 selects a free port
+    /// Port on the peer address, for TCP and UDP; 0 selects a free port
     #[arg(
         long,
         env = "SHARDWAY_PEER_PORT",

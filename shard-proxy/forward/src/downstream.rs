@@ -1,5 +1,5 @@
 //! Serves clients: accepts their connections and datagrams, and passes each to an HTTP session or a
-//! tunnel.
+//! tunnel, or on to another shard.
 //!
 //! May use: `base`, `tenancy`, `protocol`, `upstream`, `state`, `request`.
 
@@ -8,6 +8,8 @@ pub(crate) mod connection;
 pub(crate) mod datagrams;
 mod delivery;
 pub mod fuzz;
+mod hop;
+pub(crate) mod hop_listener;
 pub(crate) mod listening;
 pub(crate) mod quic;
 mod tunnel;

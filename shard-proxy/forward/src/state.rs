@@ -7,6 +7,7 @@
 mod alt_svc;
 pub(crate) mod authorizer_changes;
 pub(crate) mod context;
+pub(crate) mod directory;
 pub(crate) mod gateway;
 pub(crate) mod memory;
 pub(crate) mod metrics;

@@ -39,6 +39,7 @@ mod retries_http2;
 mod sanitize;
 mod session_tickets;
 mod sessions;
+mod sharded;
 mod shared_connections;
 mod shares;
 mod sockets;

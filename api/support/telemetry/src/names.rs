@@ -130,6 +130,8 @@ metrics! {
         "Client connections that the proxy ended or did not serve, by cause (flag of the access log).";
     QUIC_EVENTS = "shardway_proxy_quic_events", "shardway.proxy.quic.events", "{event}",
         "What the UDP sockets for HTTP/3 did, by event: connected (a handshake has ended), ignored (a new connection during the end of a drain), new_address (the address or the port of a client has changed), other_worker (a datagram was passed to the worker of its connection), queue_full (a datagram was dropped, because too many waited for its connection or worker), retry (a client had to prove its address first), send_blocked (the buffer of the socket was full), stateless_reset (a client was told that its connection no longer exists).";
+    HOP_EVENTS = "shardway_proxy_hop_events", "shardway.proxy.hop.events", "{event}",
+        "What the shards of a sharded address did with hops, by event: connection_passed and request_passed (to another shard), served (for another shard), rejected (a connection to the port for hops without a valid handshake), notice_lost (a shard did not learn of this shard's drain). The others are attempts after which the next shard was tried: unreachable, slow, timeout, skipped, unauthentic, not_here, draining, full.";
     TUNNELS = "shardway_proxy_tunnels", "shardway.proxy.tunnels", "{connection}",
         "Client connections of TCP and TLS listeners, and those that a request has switched to another protocol such as WebSocket, by gateway and tenant.";
     TUNNEL_BYTES = "shardway_proxy_tunnel_bytes", "shardway.proxy.tunnel", "By",

@@ -132,6 +132,10 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
             "the shard lacks file descriptors or memory for another connection",
             "ask the platform team to raise the limits of the shards",
         ),
+        Cause::NoShard => (
+            "no shard of a member of the shared address answers",
+            "ask the platform team to check these shards, and the network between all shards",
+        ),
         Cause::WakeOverflow => (
             "too many requests wait for a backend that is scaled to zero",
             "keep one replica",

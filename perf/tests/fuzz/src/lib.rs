@@ -5,6 +5,7 @@
 //! | target | input |
 //! |---|---|
 //! | `hello` | the first bytes of a TLS connection |
+//! | `hop` | the handshake between two shards of a sharded address |
 //! | `http3` | a stream of an HTTP/3 client |
 //! | `log` | records of the Raft log |
 //! | `manifests` | YAML, from the file to the translated entries |
@@ -20,6 +21,7 @@ pub type Target = fn(&[u8]);
 /// All targets, by name.
 pub const TARGETS: &[(&str, Target)] = &[
     ("hello", shard_proxy_forward::fuzz::hello),
+    ("hop", shard_proxy_forward::fuzz::hop),
     ("http3", shard_proxy_forward::fuzz::http3),
     ("log", operator_consensus::fuzz::log),
     ("manifests", manifests::manifests),

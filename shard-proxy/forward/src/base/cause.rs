@@ -57,6 +57,8 @@ connection_causes! {
     Memory = "memory";
     /// No listener of the port takes the server name.
     NoListener = "no_listener";
+    /// No shard of a member of a sharded address has accepted the connection.
+    NoShard = "no_shard";
     /// The listener has no rule for the connection.
     NoRoute = "no_route";
     /// A policy does not allow the client's address.

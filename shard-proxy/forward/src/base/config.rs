@@ -60,7 +60,7 @@ pub struct ForwardConfig {
     pub target_address: IpAddr,
     /// This shard, for the others with which it shares rate limits.
     pub shard: api::ShardId,
-    /// The UDP address for the counts of rate limits; port 0 selects a free port.
+    /// The address for the counts of rate limits (UDP) and for hops (TCP); port 0 selects a free port.
     pub peer_address: std::net::SocketAddr,
     /// Connections that wait for `accept`, for each socket. Default: 4096.
     pub backlog: i32,
@@ -129,7 +129,7 @@ pub struct ForwardConfig {
     pub sends_hints_to_http1: bool,
     /// Time for the running requests of a Gateway that was removed. Then their connections are closed. Default: 5 s.
     pub removed_grace: Duration,
-    /// Time for one connect to an endpoint. Default: 3 s.
+    /// Time for one connect to an endpoint, or for the handshake of a hop. Default: 3 s.
     pub connect_timeout: Duration,
     /// Time without a byte from the endpoint, before the head or within the body. Bytes that the client still sends restart
     /// it. Default: 60 s.

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use self::durations::Durations;
 pub(crate) use self::durations::{KnownMethod, TenantStats};
 use crate::base::cause::{Cause, ConnectionCause};
+use crate::base::hop_events::HopEvent;
 
 /// Counters of one worker. Relaxed, because they are only used for metrics and estimates.
 #[derive(Debug, Default)]
@@ -19,6 +20,7 @@ pub(crate) struct WorkerStats {
     pub(crate) failures: ByCause,
     pub(crate) connection_failures: [AtomicU64; ConnectionCause::ALL.len()],
     pub(crate) quic_events: [AtomicU64; crate::base::quic_events::QuicEvent::LABELS.len()],
+    pub(crate) hop_events: [AtomicU64; HopEvent::LABELS.len()],
     pub(crate) durations: Durations,
     /// Only a report competes with the worker for this lock.
     pub(crate) responses: parking_lot::Mutex<crate::base::responses::ResponseCounters>,
@@ -76,6 +78,10 @@ impl WorkerStats {
     /// Counts a connection that the proxy ended or did not serve.
     pub(crate) fn connection_failed(&self, cause: ConnectionCause) {
         self.connection_failures[cause as usize].fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn hop_event(&self, event: HopEvent) {
+        self.hop_events[event as usize].fetch_add(1, Ordering::Relaxed);
     }
 
     pub(crate) fn open(&self) -> u64 {

@@ -1,5 +1,6 @@
 //! The control side of the data plane. The shard's control task calls it.
 
+mod hop_port;
 mod meters;
 mod prepare;
 mod routes;
@@ -41,6 +42,7 @@ use crate::state::tracer::{Exporter, Tracer};
 use crate::tenancy::shares::Shares;
 use crate::upstream::{BackendHandle, Backends};
 
+use self::hop_port::HopPort;
 use self::prepare::PendingGateways;
 pub use self::prepare::{PrepareError, PreparedGateway};
 use self::sockets::Sockets;
@@ -58,6 +60,7 @@ pub struct DataPlane {
     backends: Arc<Backends>,
     policies: Arc<PolicyState>,
     peer_address: Option<SocketAddr>,
+    hop_port: Mutex<HopPort>,
     credentials: Arc<Credentials>,
     gateways: Arc<Mutex<HashMap<GatewayKey, Arc<Gateway>>>>,
     pending: PendingGateways,
@@ -101,9 +104,10 @@ impl DataPlane {
         let credentials = Credentials::new(rustls::crypto::aws_lc_rs::default_provider());
         let backends = Arc::new(Backends::new(&config, Arc::clone(&credentials)));
         let policies = PolicyState::new(&config, Arc::clone(&backends), Arc::clone(&gateways));
+        let (mut hop_port, peer_address) = HopPort::reserve(&config);
         let peer_address = policies.limits.start_exchange(
             config.shard,
-            config.peer_address,
+            peer_address,
             Arc::clone(&policies.refreshes),
         )?;
         let metrics = Arc::new(PlaneMetrics {
@@ -133,6 +137,8 @@ impl DataPlane {
             let create =
                 move || Worker::new(index, config, stats, shares, pressure, members, policies);
             worker::start(index, create, receiver)?;
+            // The channel is empty, so it has room.
+            let _ = commands.try_send(Command::ServeHops(hop_port.add_worker()));
             workers.push(commands);
         }
         Ok(Self {
@@ -142,6 +148,7 @@ impl DataPlane {
             backends,
             policies,
             peer_address,
+            hop_port: Mutex::new(hop_port),
             gateways,
             pending: PendingGateways::default(),
             moved_gateways: Mutex::default(),
@@ -182,7 +189,7 @@ impl DataPlane {
         self.backends.set(key, backend);
     }
 
-    /// Sets or removes a fact that policies use, for all later requests. Other facts are ignored.
+    /// Sets or removes a fact that policies or sharded fronts use, for all later requests. Other facts are ignored.
     pub fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>) {
         if let (FactKey::Placement(key), Some(Fact::Placement(placement))) = (key, &fact)
             && let Some(gateway) = self.gateways.lock().get(key)
@@ -194,13 +201,17 @@ impl DataPlane {
                     .insert(key.clone(), Arc::downgrade(gateway));
             }
         }
+        self.members.set_fact(key, fact.as_ref());
+        if let Some(Fact::ShardedFront(_)) = fact {
+            self.hop_port.lock().listen(&self.config, self.peer_address);
+        }
         match key {
             FactKey::Stage(gateway) => self.set_stage(gateway, fact.as_ref()),
             _ => self.policies.set_fact(key, fact),
         }
     }
 
-    /// The address at which this shard receives the counts of rate limits.
+    /// The address at which this shard receives the counts of rate limits, and hops.
     pub fn peer_address(&self) -> Option<SocketAddr> {
         self.peer_address
     }
@@ -277,6 +288,7 @@ impl DataPlane {
     /// [`DataPlane::remove`].
     pub async fn leave(&self, key: &GatewayKey) {
         if let Some(gateway) = self.gateways.lock().remove(key) {
+            gateway.last_directory.store(self.members.directory(key));
             gateway.set_removed(true);
             let left = (Instant::now(), Arc::downgrade(&gateway));
             self.moved_gateways.lock().push_back(left);

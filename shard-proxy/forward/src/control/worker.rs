@@ -17,6 +17,7 @@ use crate::base::timer;
 use crate::downstream::acceptor::Acceptor;
 use crate::downstream::connection;
 use crate::downstream::datagrams::UdpListening;
+use crate::downstream::hop_listener::{HopSocket, serve_hops};
 use crate::downstream::listening::{Listening, end_connections};
 use crate::downstream::quic::{QuicPort, SocketGroup};
 use crate::state::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
@@ -43,6 +44,8 @@ pub(crate) enum Command {
         socket: BoundSocket,
         spec: SocketSpec,
     },
+    /// Accept hops when their socket arrives.
+    ServeHops(oneshot::Receiver<HopSocket>),
     /// Stop serving sockets.
     Close {
         ids: Vec<SocketId>,
@@ -117,12 +120,25 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                         Err(error) => tracing::error!(%address, %error, "socket cannot be polled"),
                     }
                 }
+                Some(Command::ServeHops(socket)) => {
+                    let worker = Rc::clone(&worker);
+                    tokio::task::spawn_local(async move {
+                        if let Ok(socket) = socket.await {
+                            serve_hops(worker, socket).await;
+                        }
+                    });
+                }
                 Some(Command::Close { ids, gateways, mode, done }) => {
                     for served in ids.iter().filter_map(|id| sockets.remove(id)) {
                         served.stop(&worker).await;
                     }
                     if mode != CloseMode::Keep {
                         for socket in all.iter().filter(|s| gateways.contains(&s.gateway.key)) {
+                            end_connections(&socket, mode);
+                        }
+                        // The connections of a removed member end by its empty table.
+                        let members = gateways.iter().flat_map(|key| worker.front_sockets.release(key));
+                        for socket in members.filter(|_| mode == CloseMode::Drain) {
                             end_connections(&socket, mode);
                         }
                     }
@@ -148,6 +164,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                     for socket in all.iter() {
                         socket.reach(phase);
                     }
+                    worker.front_sockets.reach(phase);
                     let _ = done.send(());
                 }
             },
@@ -155,6 +172,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
             _ = sweep.tick() => {
                 api_progress::beat();
                 worker.pools.sweep();
+                worker.front_sockets.sweep();
                 worker.identities.sweep();
                 worker.decisions.sweep();
                 worker.policies.refreshes.sweep();

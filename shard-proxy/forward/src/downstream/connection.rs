@@ -6,6 +6,7 @@
 //!   Tls  -- ClientHello --> HTTPS listener:            handshake --> HTTP session
 //!                           TLS listener, Terminate:   handshake --> tunnel
 //!                           TLS listener, Passthrough: ------------> tunnel
+//!                           member on other shards: ---------------> hop
 //!   QUIC -- ClientHello --> HTTPS listener:            handshake --> HTTP/3 session
 //! ```
 
@@ -17,6 +18,7 @@ mod port_policy;
 mod proxy_header;
 
 use std::io;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -34,7 +36,9 @@ pub(crate) use self::hello::compare_server_names;
 use self::hello::{Hello, Refusal, read_hello, refuse_server_name};
 pub(crate) use self::http3::serve as serve_quic;
 use crate::base::cause::{ConnectionCause, ConnectionFailure};
+use crate::base::hop_events::HopEvent;
 use crate::base::timer::Timer;
+use crate::downstream::hop::{self, NoHop, Opened};
 use crate::downstream::tunnel::{self, ReadAhead};
 use crate::protocol::client_certificates::ForwardedChain;
 use crate::protocol::http1_connection::Http1Connection;
@@ -44,7 +48,7 @@ use crate::protocol::tcp_socket::TcpSocket;
 use crate::protocol::transport::{HttpVersion, Transport};
 use crate::request::log;
 use crate::state::context::{
-    Client, Connection, NoSeat, OpenConnection, Phase, Protocol, Socket, SocketProtocol,
+    Client, Connection, Hop, NoSeat, OpenConnection, Owner, Phase, Protocol, Socket, SocketProtocol,
 };
 use crate::state::tls::TlsAction;
 
@@ -85,7 +89,18 @@ pub(crate) fn serve(
         // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
         let served = match &client.socket.protocol {
             SocketProtocol::Http => serve_http(&client, Transport::Tcp(stream), None).await,
-            SocketProtocol::Tls(_) => Box::pin(serve_tls(&client, stream)).await,
+            SocketProtocol::Tls(_) => {
+                let served = Box::pin(serve_tls(&client, stream, None)).await;
+                match served {
+                    // Only now, so that an idle hop does not keep the memory of a TLS handshake.
+                    Ok(Some(passed)) => {
+                        passed.relay(&client).await;
+                        Ok(())
+                    }
+                    Ok(None) => Ok(()),
+                    Err(failure) => Err(failure),
+                }
+            }
             SocketProtocol::Tcp => {
                 let socket = &client.socket;
                 match socket.gateway.tcp_listener(socket.listener_port) {
@@ -102,6 +117,45 @@ pub(crate) fn serve(
         };
         report(&client, served);
         drop(open);
+    }
+}
+
+/// The member for which this shard has accepted a hop with TLS.
+pub(crate) struct ChosenMember {
+    pub(crate) socket: Rc<Socket>,
+    pub(crate) server_name: String,
+}
+
+/// Serves a connection that another shard has passed on, until it ends.
+#[allow(clippy::manual_async_fn)] // as for `serve`
+pub(crate) fn serve_passed(
+    open: OpenConnection,
+    client: Client,
+    stream: TcpSocket,
+    member: Option<Box<ChosenMember>>,
+) -> impl Future<Output = ()> {
+    async move {
+        let served = match member {
+            Some(_) => Box::pin(serve_tls(&client, stream, member)).await.map(drop),
+            None => serve_http(&client, Transport::Tcp(stream), None).await,
+        };
+        report(&client, served);
+        drop(open);
+    }
+}
+
+/// A TLS connection for a member on other shards.
+struct Passed {
+    stream: TcpSocket,
+    hop: Hop,
+    hello: BytesMut,
+}
+
+impl Passed {
+    #[allow(clippy::boxed_local)] // the future of each connection would have room for it
+    fn relay(self: Box<Self>, client: &Client) -> Pin<Box<impl Future<Output = ()>>> {
+        client.worker.stats.hop_event(HopEvent::ConnectionPassed);
+        Box::pin(hop::relay(client, self.stream, self.hop, self.hello))
     }
 }
 
@@ -127,14 +181,30 @@ struct Selected {
     action: Option<TlsAction>,
 }
 
-/// Passes a connection to the tenant of its server name. `None`, with a log message, if that tenant cannot have it.
+/// As [`select_listener_of`], for QUIC. No listener takes the name of a member on other shards.
 fn select_listener(client: &Client, name: &str) -> Option<Selected> {
+    let member = match client.worker.members.find(&client.socket, name) {
+        Some(Owner::Remote(_)) => {
+            return Some(Selected {
+                member: None,
+                action: None,
+            });
+        }
+        Some(Owner::Local(member)) => Some(client.socket.for_member(&client.worker, member)),
+        None => None,
+    };
+    select_listener_of(client, member, name)
+}
+
+/// Passes a connection to the tenant of its server name, with the socket of its member if it has
+/// one. `None`, with a log message, if that tenant cannot have it.
+fn select_listener_of(client: &Client, member: Option<Rc<Socket>>, name: &str) -> Option<Selected> {
     let refuse = |client: &Client, refused: NoSeat| {
         client
             .worker
             .limit_reached(&client.socket.gateway, client.peer, refused.cause);
     };
-    let member = match client.worker.members.find(&client.socket, name) {
+    let member = match member {
         Some(member) => {
             let (member, admitted) = client.transfer_to_member(member);
             admitted.map_err(|refused| refuse(&member, refused)).ok()?;
@@ -155,7 +225,12 @@ fn select_listener(client: &Client, name: &str) -> Option<Selected> {
 }
 
 /// Reads the ClientHello, selects the listener by its server name, and serves the connection accordingly.
-async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), ConnectionFailure> {
+/// Returns it if another shard has accepted it.
+async fn serve_tls(
+    client: &Client,
+    mut stream: TcpSocket,
+    chosen: Option<Box<ChosenMember>>,
+) -> Result<Option<Box<Passed>>, ConnectionFailure> {
     let deadline = Instant::now() + client.port_config().tls_handshake_timeout;
     let reading = tokio::time::timeout_at(deadline, read_hello(&mut stream));
     let Hello {
@@ -164,8 +239,42 @@ async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), Connect
         bytes,
     } = reading.await.map_err(|_| ConnectionCause::TlsTimeout)??;
     let name = server_name.as_deref().unwrap_or_default();
-    let Some(Selected { member, action }) = select_listener(client, name) else {
-        return Ok(());
+    let member = match chosen {
+        Some(chosen) if chosen.server_name == name => Some(chosen.socket),
+        Some(_) => return Err(ConnectionCause::NoListener.into()),
+        None => match client.worker.members.find(&client.socket, name) {
+            Some(Owner::Local(member)) => Some(client.socket.for_member(&client.worker, member)),
+            None => None,
+            Some(Owner::Remote(remote)) => {
+                drop(remote);
+                let own_ip = || Some(stream.local_addr().ok()?.ip());
+                let admit =
+                    |id: &_| client.transfer_to_remote(&client.worker.shares.remote_tenant(id));
+                match Box::pin(hop::open(client, name, own_ip, admit)).await {
+                    Ok(Opened::Hop(hop, _)) => {
+                        let hello = bytes;
+                        return Ok(Some(Box::new(Passed { stream, hop, hello })));
+                    }
+                    Ok(Opened::Here(member)) => {
+                        member.map(|member| client.socket.for_member(&client.worker, member))
+                    }
+                    Err(NoHop::Refused(NoSeat { cause, .. })) => {
+                        let front = &client.socket.gateway;
+                        client.worker.limit_reached(front, client.peer, cause);
+                        return Ok(None);
+                    }
+                    Err(NoHop::NoShard) => {
+                        return Err(ConnectionFailure {
+                            cause: ConnectionCause::NoShard,
+                            error: Some(io::Error::other(format!("server name: {name}"))),
+                        });
+                    }
+                }
+            }
+        },
+    };
+    let Some(Selected { member, action }) = select_listener_of(client, member, name) else {
+        return Ok(None);
     };
     let client = member.as_ref().unwrap_or(client);
     let socket = &client.socket;
@@ -180,7 +289,8 @@ async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), Connect
             let stream = handshake(client, deadline, accepted, config, stream).await?;
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
             let stream = Transport::Tls(Box::new(stream.into()));
-            serve_http(client, stream, Some(server_name)).await
+            serve_http(client, stream, Some(server_name)).await?;
+            Ok(None)
         }
         Some(TlsAction::Tunnel(config, client_auth, listener)) => {
             let _ = client.terminated_tls.set(client_auth);
@@ -189,13 +299,13 @@ async fn serve_tls(client: &Client, mut stream: TcpSocket) -> Result<(), Connect
             tunnel::check(client, &listener, server_name.as_deref())?;
             let stream = handshake(client, deadline, accepted, config, stream).await?;
             tunnel::serve(client, &listener, server_name, stream, ReadAhead::empty()).await;
-            Ok(())
+            Ok(None)
         }
         Some(TlsAction::Passthrough(listener)) => {
             drop(accepted); // it contains the ClientHello too
             let first = ReadAhead::client_hello(bytes);
             tunnel::serve(client, &listener, server_name, stream, first).await;
-            Ok(())
+            Ok(None)
         }
         None => {
             // A TLSRoute must refuse connections by closing them (gateway-api v1 `TLSRouteRule.backendRefs`). The alert is for browsers.
@@ -291,7 +401,11 @@ fn serve_http(
             Detected::TimedOut => return Err(ConnectionCause::NoRequest.into()),
         };
         let version = stream.negotiated().unwrap_or(detected);
-        let config = client.config();
+        let config = if client.socket.is_passed && tls.is_none() {
+            hop::widen_head_limits(client.config())
+        } else {
+            client.config()
+        };
         let stall = client.port_config().client_idle_timeout;
         match version {
             HttpVersion::Http1 => {

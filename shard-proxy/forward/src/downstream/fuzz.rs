@@ -5,6 +5,11 @@ pub fn hello(bytes: &[u8]) {
     crate::downstream::connection::compare_server_names(bytes);
 }
 
+/// Reads the messages with which a hop between two shards begins.
+pub fn hop(bytes: &[u8]) {
+    crate::downstream::hop::handshake::fuzz(bytes);
+}
+
 /// Decodes and applies the answers of a processor.
 pub fn processor(bytes: &[u8]) {
     crate::request::processor::fuzz(bytes);

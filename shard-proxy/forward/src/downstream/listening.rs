@@ -20,7 +20,7 @@ use crate::state::context::{
 /// Connections that a socket accepts in one turn of its tenant.
 const ACCEPT_BATCH: usize = 16;
 /// Pause after `accept` failed because file descriptors or memory are exhausted.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
+pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// The phases of the connections of a Gateway that moved to other shards, each with the time since the previous one.
 const DRAIN_STEPS: [(Duration, Phase); 3] = [
     (Duration::from_secs(5), Phase::Closing),
@@ -185,7 +185,7 @@ fn admit(worker: &Rc<Worker>, socket: &Rc<Socket>, stream: TcpSocket, peer: Sock
     worker.open_connections.balance(worker);
 }
 
-fn is_connection_error(error: &io::Error) -> bool {
+pub(super) fn is_connection_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::ConnectionAborted

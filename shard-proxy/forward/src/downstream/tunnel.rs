@@ -1,6 +1,6 @@
 //! Tunnels: connections whose bytes pass through unchanged, for TCPRoutes, TLSRoutes and upgraded HTTP/1.1 connections.
 
-mod copy;
+pub(super) mod copy;
 
 use std::future::Future;
 use std::net::TcpStream;
@@ -108,7 +108,11 @@ pub(crate) async fn serve<S: TunnelStream>(
     };
     let opened = match backend {
         Ok(backend) => {
-            let own = stream.with_socket(TcpStream::local_addr).ok();
+            let own = if client.socket.is_passed {
+                Some(client.socket.address)
+            } else {
+                stream.with_socket(TcpStream::local_addr).ok()
+            };
             let addresses =
                 own.map(|own| [client.peer, (own.ip(), client.socket.public_port).into()]);
             Box::pin(open(
@@ -215,7 +219,7 @@ pub(crate) async fn forward<S: TunnelStream>(
 }
 
 /// Waits until both peers have what the other one has sent before its end.
-async fn deliver(client: &Client, sockets: [TcpProbe; 2]) {
+pub(super) async fn deliver(client: &Client, sockets: [TcpProbe; 2]) {
     let silence_max = client.worker.config.tunnel_peer_timeout;
     let [to_client, to_endpoint] = sockets.map(async |socket| {
         if !socket.state().is_unacknowledged_for(silence_max / 2) {
@@ -231,7 +235,7 @@ async fn deliver(client: &Client, sockets: [TcpProbe; 2]) {
     }
 }
 
-fn set_reset_on_close(socket: &TcpStream, resets: bool) {
+pub(super) fn set_reset_on_close(socket: &TcpStream, resets: bool) {
     let _ = SockRef::from(socket).set_linger(resets.then_some(Duration::ZERO));
 }
 

@@ -26,7 +26,9 @@ pub(crate) use shard_proxy_table::message::length::{expects_body, has_body};
 pub(crate) use self::body_error::BodyError;
 pub(crate) use self::decoder::{Decoded, Decoder};
 pub(crate) use self::framing::{Framing, Length};
-pub(crate) use self::head::{Search, parse_request, parse_response, write_request, write_response};
+pub(crate) use self::head::{
+    Search, parse_request, parse_response, write_request, write_request_unchanged, write_response,
+};
 pub(crate) use self::output::Output;
 pub(crate) use self::spelling::Spelling;
 pub(crate) use self::writer::{MessageBody, MessageStream, MessageWriter, WriteError};

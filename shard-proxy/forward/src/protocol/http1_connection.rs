@@ -4,19 +4,21 @@ mod raw;
 
 use std::cell::RefCell;
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use http::Version;
-use http_body::Frame;
+use http_body::{Body, Frame};
+use rustix::net::{SendFlags, send};
 use shard_proxy_table::head::{request, response};
 use tokio::io::AsyncWrite;
 
 use crate::base::buffers::{poll_receive, release};
 use crate::protocol::http1::{
-    BodyError, Decoder, HeadError, HeadLimits, Length, MessageStream, Output, Search,
+    BodyError, Decoder, HeadError, HeadLimits, Length, MessageBody, MessageStream, Output, Search,
     parse_request, write_response,
 };
 use crate::protocol::pipe::Pipe;
@@ -133,6 +135,39 @@ impl Http1Connection {
             client: Rc::clone(self),
             request: state.requests,
         }
+    }
+
+    /// Takes the whole body of the last request, if it has arrived with the head.
+    pub(crate) fn take_arrived_body(&self, length: Length) -> Option<BytesMut> {
+        let state = &mut *self.0.borrow_mut();
+        let bytes = match length {
+            Length::Known(bytes) => usize::try_from(bytes).ok()?,
+            Length::Chunked | Length::CloseDelimited => return None,
+        };
+        let body = BytesMut::from(state.input.get(..bytes)?);
+        state.input.advance(bytes);
+        state.body = Decoder::new(Length::Known(0));
+        Some(body)
+    }
+
+    /// Puts the result of [`Http1Connection::take_arrived_body`] back.
+    pub(crate) fn unread(&self, mut body: BytesMut) {
+        let state = &mut *self.0.borrow_mut();
+        body.extend_from_slice(&state.input);
+        release(std::mem::replace(&mut state.input, body));
+        state.body = Decoder::new(Length::CloseDelimited);
+    }
+
+    /// Sends bytes in clear text between two responses, if the socket takes them at once.
+    pub(crate) fn send_now(&self, bytes: &[u8]) {
+        let stream = &mut self.0.borrow_mut().stream;
+        let _ = send(&**stream.transport().socket(), bytes, SendFlags::NOSIGNAL);
+    }
+
+    /// The address to which the client has connected.
+    pub(crate) fn local_ip(&self) -> Option<IpAddr> {
+        let stream = &mut self.0.borrow_mut().stream;
+        Some(stream.transport().socket().local_addr().ok()?.ip())
     }
 
     /// Adds an interim response (1xx), which is sent before the final one. Drops it if others still wait for the client, or if the client
@@ -365,6 +400,21 @@ impl ClientBody {
         state.requests != self.request || state.body.is_ended()
     }
 }
+
+/// The frames as the client has sent them, without limits. For another shard, which has these.
+impl Body for ClientBody {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        ClientBody::poll_frame(&self, cx)
+    }
+}
+
+impl MessageBody for ClientBody {}
 
 impl Drop for ClientBody {
     fn drop(&mut self) {

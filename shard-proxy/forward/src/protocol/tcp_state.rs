@@ -103,6 +103,12 @@ impl TcpState {
         self.state == TCP_CLOSE
     }
 
+    /// Whether neither side has ended its direction.
+    pub(crate) fn is_established(&self) -> bool {
+        const TCP_ESTABLISHED: u8 = 1;
+        self.state == TCP_ESTABLISHED
+    }
+
     /// It grows while the peer receives.
     pub(crate) fn acknowledged_bytes(&self) -> u64 {
         self.acknowledged_bytes

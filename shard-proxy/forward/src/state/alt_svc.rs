@@ -20,6 +20,7 @@ pub(crate) struct AltSvc(ArcSwapOption<BTreeMap<u16, Advertisement>>);
 #[derive(Debug)]
 struct Advertisement {
     value: HeaderValue,
+    port: u16,
     /// Before this time, the load balancer or another shard can lack the port. A browser that fails then avoids HTTP/3 for minutes.
     from: Instant,
 }
@@ -37,7 +38,12 @@ impl AltSvc {
             let from = known.map_or(now + Duration::from_secs(http3.delay_secs.into()), |of| {
                 of.from
             });
-            Some((*port, Advertisement { value, from }))
+            let advertisement = Advertisement {
+                value,
+                port: advertised,
+                from,
+            };
+            Some((*port, advertisement))
         });
         self.0
             .store((!ports.is_empty()).then(|| Arc::new(all.collect())));
@@ -50,12 +56,21 @@ impl AltSvc {
             .is_some_and(|ports| ports.contains_key(&port))
     }
 
+    /// The UDP port that the responses of a listener port name at this time.
+    pub(crate) fn port(&self, port: u16, now: Instant) -> Option<u16> {
+        let ports = self.0.load();
+        let advertisement = ports.as_ref()?.get(&port)?;
+        (now >= advertisement.from).then_some(advertisement.port)
+    }
+
     /// Adds the header to a response. It replaces that of a backend, which would name the backend's own ports.
     #[inline(never)]
     pub(crate) fn advertise(&self, port: u16, headers: &mut Headers, now: Instant) {
         let ports = self.0.load();
         match ports.as_ref().and_then(|ports| ports.get(&port)) {
-            Some(Advertisement { value, from }) if now >= *from => headers.insert(ALT_SVC, value),
+            Some(Advertisement { value, from, .. }) if now >= *from => {
+                headers.insert(ALT_SVC, value);
+            }
             _ => {}
         }
     }

@@ -1,10 +1,13 @@
 //! The state that the tasks of a worker share: the worker itself, a socket, a client connection.
 
 mod connection;
+mod front_sockets;
 mod guests;
+mod kept_hops;
 mod members;
 mod open_connections;
 mod seat;
+mod shard_health;
 mod unproven;
 
 use std::cell::{Cell, OnceCell};
@@ -15,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api_snapshot::config::{ClientValidation, Http3};
+use minicbor::{Decode, Encode};
 use shard_proxy_table::Footprint;
 use shard_proxy_table::step::Identity;
 use tokio::sync::Notify;
@@ -35,11 +39,14 @@ use crate::tenancy::shares::{Shares, Tenant};
 use crate::upstream::Pools;
 
 pub(crate) use self::connection::{Connection, Protocol, Refusal};
-pub(crate) use self::members::{Member, Members};
+use self::front_sockets::{FrontSocket, FrontSockets};
+pub(crate) use self::kept_hops::{Hop, HopTarget, Kept, KeptHops, SharedHop};
+pub(crate) use self::members::{Member, Members, Owner, RemoteMember, Search};
 pub(crate) use self::open_connections::{
     ConnectionState, OpenConnection, OpenConnections, client_network,
 };
 pub(crate) use self::seat::NoSeat;
+use self::shard_health::ShardHealth;
 use self::unproven::Unproven;
 
 /// Requests of a worker that can wait before a retry at the same time.
@@ -60,6 +67,8 @@ pub(crate) struct Worker {
     pub(crate) pressure: Pressure,
     pub(crate) scheduler: Rc<Scheduler>,
     pub(crate) members: Arc<Members>,
+    pub(crate) front_sockets: FrontSockets,
+    pub(crate) shard_health: ShardHealth,
     pub(crate) open_connections: OpenConnections,
     pub(crate) unproven_handshakes: Unproven,
     pub(crate) spans: SpanQueue,
@@ -93,6 +102,8 @@ pub(crate) struct Worker {
     pub(crate) authorizer_logged: LogPause,
     /// When it last logged the failure of a processor.
     pub(crate) processor_logged: LogPause,
+    /// When it last logged that no shard of a member answers.
+    pub(crate) hop_logged: LogPause,
     seed: Cell<u64>,
 }
 
@@ -131,6 +142,9 @@ impl Worker {
             shares,
             pressure,
             members,
+            front_sockets: FrontSockets::default(),
+            shard_health: ShardHealth::default(),
+            hop_logged: LogPause::default(),
             scheduler: Rc::default(),
             spans: SpanQueue::new(),
             unproven_handshakes: Unproven::default(),
@@ -202,18 +216,24 @@ pub(crate) enum SocketProtocol {
     Udp,
 }
 
-/// How far a worker, a socket or a Gateway has been shut down.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// How far a worker, a socket or a Gateway has been shut down. Shards send the numbers to each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
 pub(crate) enum Phase {
+    #[n(0)]
     Serving,
     /// No new connections; each response ends its connection.
+    #[n(1)]
     Draining,
     /// Connections that wait for a request close.
+    #[n(2)]
     Closing,
     /// The time of a move is over. Tunnels end at their next pause.
+    #[n(3)]
     Overdue,
     /// The Gateway was removed, or moved to other shards a long time ago. Only its own connections reach this phase: tunnels
     /// end at once, running requests after [`ForwardConfig::removed_grace`].
+    #[n(4)]
     Removed,
 }
 
@@ -221,9 +241,12 @@ pub(crate) enum Phase {
 pub(crate) struct Socket {
     spec: SocketSpec,
     /// Shutdown phase of its connections. Each worker has its own, so that connections share no lock between workers.
-    phase: Rc<CurrentPhase>,
+    phase: CurrentPhase,
+    front: OnceCell<Box<FrontSocket>>,
     /// Whether this is the socket of a front as one of its members sees it.
     pub(crate) is_member: bool,
+    /// Whether it stands for a socket of another shard, which passes its clients on to this one.
+    pub(crate) is_passed: bool,
 }
 
 impl Deref for Socket {
@@ -242,14 +265,28 @@ struct CurrentPhase {
 
 impl Socket {
     pub(crate) fn new(spec: SocketSpec) -> Rc<Self> {
+        Rc::new(Self::serving(spec))
+    }
+
+    /// Creates a socket that stands for that of an entry shard.
+    pub(crate) fn mirror(spec: SocketSpec) -> Rc<Self> {
         Rc::new(Self {
+            is_passed: true,
+            ..Self::serving(spec)
+        })
+    }
+
+    fn serving(spec: SocketSpec) -> Self {
+        Self {
             spec,
-            phase: Rc::new(CurrentPhase {
+            phase: CurrentPhase {
                 value: Cell::new(Phase::Serving),
                 advanced: Notify::new(),
-            }),
+            },
+            front: OnceCell::new(),
             is_member: false,
-        })
+            is_passed: false,
+        }
     }
 
     #[cfg(test)]
@@ -279,7 +316,6 @@ impl Socket {
 
     pub(crate) fn add_to_footprint(&self, footprint: &mut Footprint) {
         footprint.add(self);
-        footprint.add(&*self.phase);
     }
 
     /// Waits until the socket has reached this phase or a later one. Cancel safe.
@@ -287,6 +323,10 @@ impl Socket {
         while !self.has_reached(phase) {
             self.phase.advanced.notified().await;
         }
+    }
+
+    pub(crate) fn phase(&self) -> Phase {
+        self.phase.value.get()
     }
 
     /// Whether the socket has reached this phase or a later one.
@@ -299,6 +339,9 @@ impl Socket {
         if !self.has_reached(phase) {
             self.phase.value.set(phase);
             self.phase.advanced.notify_waiters();
+            if let Some(front) = self.front.get() {
+                front.pass_on(phase);
+            }
         }
     }
 }

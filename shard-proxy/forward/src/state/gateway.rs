@@ -14,6 +14,7 @@ use shard_proxy_table::SubTable;
 
 use crate::GatewayTable;
 use crate::state::alt_svc::AltSvc;
+use crate::state::directory::Directory;
 use crate::state::tracer::Tracer;
 use crate::tenancy::guests::{Guest, Guests};
 use crate::tenancy::shares::Tenant;
@@ -46,6 +47,8 @@ pub(crate) struct Gateway {
     is_traced: AtomicBool,
     removed: AtomicBool,
     is_front: AtomicBool,
+    /// The directory that a sharded front had when it left this shard.
+    pub(crate) last_directory: ArcSwapOption<Directory>,
     is_leaving: AtomicBool,
     pub(crate) quic_connections: AtomicUsize,
     pub(crate) alt_svc: AltSvc,
@@ -72,6 +75,7 @@ impl Gateway {
             is_traced: AtomicBool::new(false),
             removed: AtomicBool::new(false),
             is_front: AtomicBool::new(false),
+            last_directory: ArcSwapOption::empty(),
             is_leaving: AtomicBool::new(false),
             quic_connections: AtomicUsize::new(0),
             alt_svc: AltSvc::default(),

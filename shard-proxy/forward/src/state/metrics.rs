@@ -14,6 +14,7 @@ use api_telemetry::names;
 use parking_lot::Mutex;
 
 use crate::base::cause::{Cause, ConnectionCause};
+use crate::base::hop_events::HopEvent;
 use crate::base::stats::{MirrorResult, RetryRefusal, WorkerStats};
 use crate::protocol::credentials::Credentials;
 use crate::state::gateway::Gateway;
@@ -236,6 +237,10 @@ impl Source for PlaneMetrics {
                 &[("event", event)],
                 sum(&|w| &w.quic_events[at]),
             );
+        }
+        for (at, event) in HopEvent::LABELS.into_iter().enumerate() {
+            let count = sum(&|worker| &worker.hop_events[at]);
+            sink.counter(names::HOP_EVENTS, &[("event", event)], count);
         }
         let gateways: Vec<Arc<Gateway>> = self.gateways.lock().values().cloned().collect();
         gateways::collect(

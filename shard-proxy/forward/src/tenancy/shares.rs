@@ -41,6 +41,8 @@ pub(crate) struct Shares {
     /// The last result of [`Shares::level`]; 0 for none.
     level: AtomicUsize,
     tenants: Mutex<Tenants>,
+    /// See [`Shares::remote_tenant`].
+    remote_tenants: Mutex<Tenants>,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +51,22 @@ struct Tenants {
     prune_at: usize,
     /// Tenants that were added so far.
     added: u64,
+}
+
+impl Tenants {
+    fn find_or_add(&mut self, id: &TenantId) -> Arc<Tenant> {
+        if let Some(tenant) = self.all.get(id).and_then(Weak::upgrade) {
+            return tenant;
+        }
+        if self.all.len() >= self.prune_at {
+            self.all.retain(|_, tenant| tenant.strong_count() > 0);
+            self.prune_at = (2 * self.all.len()).max(64);
+        }
+        let tenant = Tenant::new(id.clone());
+        self.all.insert(id.clone(), Arc::downgrade(&tenant));
+        self.added += 1;
+        tenant
+    }
 }
 
 /// What one tenant uses of this shard. Its Gateways and connections share it.
@@ -109,18 +127,21 @@ impl Shares {
 
     /// The state of a tenant. It takes a lock, so requests must not call it regularly.
     pub(crate) fn tenant(&self, id: &TenantId) -> Arc<Tenant> {
-        let mut tenants = self.tenants.lock();
-        if let Some(tenant) = tenants.all.get(id).and_then(Weak::upgrade) {
-            return tenant;
-        }
-        if tenants.all.len() >= tenants.prune_at {
-            tenants.all.retain(|_, tenant| tenant.strong_count() > 0);
-            tenants.prune_at = (2 * tenants.all.len()).max(64);
-        }
-        let tenant = Tenant::new(id.clone());
-        tenants.all.insert(id.clone(), Arc::downgrade(&tenant));
-        tenants.added += 1;
-        tenant
+        self.tenants.lock().find_or_add(id)
+    }
+
+    /// The state of a tenant for the connections that this shard passes on to others. It exists
+    /// only while there are some. It has no budget, and is in no report and no metric.
+    pub(crate) fn remote_tenant(&self, id: &TenantId) -> Arc<Tenant> {
+        self.remote_tenants.lock().find_or_add(id)
+    }
+
+    /// All tenants that can have connections, also the remote ones.
+    pub(crate) fn with_connections(&self) -> Vec<Arc<Tenant>> {
+        let mut all = self.tenants();
+        let remote = self.remote_tenants.lock();
+        all.extend(remote.all.values().filter_map(Weak::upgrade));
+        all
     }
 
     /// Forgets a tenant if only the caller refers to it. Its counters are final then.
@@ -180,7 +201,8 @@ impl Shares {
         if !self.is_half_full() {
             return None;
         }
-        let mut open: Vec<usize> = self.tenants().iter().map(|tenant| tenant.open()).collect();
+        let tenants = self.with_connections();
+        let mut open: Vec<usize> = tenants.iter().map(|tenant| tenant.open()).collect();
         let level = level(self.max, &mut open);
         // Rounding lets tenants exceed the level a little. They must not lose and open connections in turns.
         let slack = 4 + self.max / 64;
@@ -216,6 +238,7 @@ impl Default for Shares {
             late_quic: AtomicUsize::new(0),
             level: AtomicUsize::new(0),
             tenants: Mutex::default(),
+            remote_tenants: Mutex::default(),
         }
     }
 }
@@ -232,6 +255,14 @@ impl Share {
         Self {
             shares: Arc::clone(shares),
             tenant: shares.tenant(tenant),
+        }
+    }
+
+    /// The share of a tenant whose state the caller has, also of a remote one.
+    pub(crate) fn of(shares: &Arc<Shares>, tenant: &Arc<Tenant>) -> Self {
+        Self {
+            shares: Arc::clone(shares),
+            tenant: Arc::clone(tenant),
         }
     }
 

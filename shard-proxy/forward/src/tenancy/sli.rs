@@ -34,9 +34,13 @@ impl Fault {
                     || grpc_status.is_some_and(|code| GRPC_FAILURES.contains(&code)))
                 .then_some(Self::Backend)
             }
-            Some(Cause::Overloaded | Cause::NoResources | Cause::UpstreamLimit | Cause::CutOff) => {
-                Some(Self::Platform)
-            }
+            Some(
+                Cause::Overloaded
+                | Cause::NoResources
+                | Cause::NoShard
+                | Cause::UpstreamLimit
+                | Cause::CutOff,
+            ) => Some(Self::Platform),
             Some(
                 Cause::InvalidBackend
                 | Cause::NoBackend

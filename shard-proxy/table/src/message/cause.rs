@@ -74,6 +74,8 @@ causes! {
     Overloaded = "OM", SERVICE_UNAVAILABLE, "this gateway is overloaded\n";
     /// The shard lacks file descriptors or memory for a connection to the endpoint.
     NoResources = "LRE", SERVICE_UNAVAILABLE, "this gateway cannot open another connection\n";
+    /// No shard of a member of a sharded address has accepted the request.
+    NoShard = "NSH", SERVICE_UNAVAILABLE, "no shard of this gateway answers\n";
     /// Too many requests wait for a backend at zero.
     WakeOverflow = "WO", SERVICE_UNAVAILABLE, "this backend is starting, and too many requests wait for it\n";
     /// A backend at zero got no endpoint in time.

@@ -1,5 +1,6 @@
 //! HTTP/1.1 on a client's connection: one request after the other.
 
+mod passing;
 mod respond;
 mod upgrade;
 
@@ -9,6 +10,7 @@ use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
 
+use futures::future::Either;
 use http::{Method, StatusCode, Version};
 use shard_proxy_table::head::Response;
 use shard_proxy_table::head::request::Parts;
@@ -27,7 +29,7 @@ use crate::request;
 use crate::request::log;
 use crate::request::respond::failed;
 use crate::request::response_body::ResponseBody;
-use crate::state::context::{Connection, Phase};
+use crate::state::context::{Connection, Hop, Phase};
 
 /// While a connection closes, the time between two checks whether its last response has arrived.
 const DELIVERY_CHECK: Duration = Duration::from_secs(1);
@@ -73,11 +75,19 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
     let last = loop {
         // On the heap, so that idle connections do not need the memory of a request.
         let serving = match next_request(connection, client).await {
-            Next::Request(parts) => ReusedFuture::new(&REQUESTS, || {
-                serve_request(connection.for_request(&parts), Rc::clone(client), parts)
-            }),
+            Next::Request(parts) => match connection.for_request(&parts) {
+                Some(view) => Either::Left(ReusedFuture::new(&REQUESTS, || {
+                    serve_request(view, Rc::clone(client), parts)
+                })),
+                None => Either::Right(Box::pin(passing::serve(connection, client, parts))),
+            },
             Next::Refused(cause) => break Err(cause),
-            Next::None => break Ok(must_wait(connection, client).then_some(Duration::ZERO)),
+            Next::None => {
+                if connection.socket.is_passed && !connection.tls {
+                    passing::end_idle_hop(client);
+                }
+                break Ok(must_wait(connection, client).then_some(Duration::ZERO));
+            }
         };
         match serving.await {
             Ok(true) => {
@@ -92,6 +102,10 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
             Err(End::Switched(response)) => {
                 return Box::pin(upgrade::serve(client, response)).await;
             }
+            Err(End::Passed(hop)) => {
+                return Box::pin(passing::relay(connection, client, hop)).await;
+            }
+            Err(End::Refused(cause)) => break Err(cause),
             // A close without the alert of TLS shows the client that the response is not complete.
             Err(End::Truncated) => break Ok(Some(Duration::ZERO)),
             Err(End::Aborted) => return,
@@ -179,6 +193,10 @@ enum End {
     Truncated,
     /// The endpoint has switched to another protocol. The client does not have the response yet.
     Switched(Box<Response<ResponseBody>>),
+    /// Another shard has switched to another protocol. The client has the response.
+    Passed(Box<Hop>),
+    /// A request that was passed on is malformed.
+    Refused(Cause),
 }
 
 impl From<respond::Aborted> for End {

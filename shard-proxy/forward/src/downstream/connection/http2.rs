@@ -1,8 +1,10 @@
 //! HTTP/2 on a client's connection.
 
+mod passing;
 mod requests;
 pub(super) mod stream;
 
+use std::cell::OnceCell;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::rc::Rc;
@@ -10,7 +12,9 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use futures::future::Either;
 
+use self::passing::Call;
 pub(super) use self::requests::Requests;
 use super::phase_lasts;
 use crate::base::cause::ConnectionCause;
@@ -85,6 +89,7 @@ pub(super) async fn serve(
     let stream = stream.reporting_to(Rc::clone(&streams));
     let mut driver = Driver::new(Rc::clone(&link), stream, first);
     let mut requests = Requests::new();
+    let own_ip = OnceCell::new();
     let serving = poll_fn(|cx| {
         if requests.is_in_round() {
             // This poll has consumed the wake-ups of the driver, so another one must follow.
@@ -104,10 +109,26 @@ pub(super) async fn serve(
                     .map(|receiver| {
                         let body = ReceivedBody::new(receiver, request.length);
                         body.count_in(&connection.state.held_bytes);
-                        StreamBody::Http2(body)
+                        body
                     });
-                let (future, stream) = stream::begin(&connection, &streams, request, sender, body);
-                requests.start(future, stream);
+                if let Some(view) = connection.for_request(&request.parts) {
+                    let body = body.map(StreamBody::Http2);
+                    let (future, stream) = stream::begin(&view, &streams, request, sender, body);
+                    requests.start(Either::Left(future), stream);
+                } else {
+                    let own_ip = *own_ip.get_or_init(|| {
+                        let own = driver.stream().transport().socket().local_addr();
+                        Some(own.ok()?.ip())
+                    });
+                    let call = Call {
+                        request,
+                        sender,
+                        body,
+                        own_ip,
+                    };
+                    let (future, stream) = passing::begin(&connection, &streams, call);
+                    requests.start(Either::Right(future), stream);
+                }
             }
         }
         let _ = requests.poll(cx, &connection.state.mixed);

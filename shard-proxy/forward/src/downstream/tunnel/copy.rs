@@ -29,7 +29,7 @@ thread_local! {
 
 /// Why a tunnel ended before both directions did.
 #[derive(Debug)]
-pub(super) enum CopyError {
+pub(crate) enum CopyError {
     Idle,
     Io(io::Error),
 }
@@ -41,7 +41,7 @@ impl From<io::Error> for CopyError {
 }
 
 /// Two streams, and what is on its way between them.
-pub(super) struct Copy<'a, A, B, F> {
+pub(crate) struct Copy<'a, A, B, F> {
     client: &'a mut A,
     endpoint: &'a mut B,
     to_endpoint: Direction,
@@ -65,7 +65,7 @@ where
     F: FnMut(u64, u64),
 {
     /// `first` are bytes from the client that the endpoint gets first.
-    pub(super) fn new(client: &'a mut A, endpoint: &'a mut B, first: BytesMut, passed: F) -> Self {
+    pub(crate) fn new(client: &'a mut A, endpoint: &'a mut B, first: BytesMut, passed: F) -> Self {
         Self {
             client,
             endpoint,
@@ -80,9 +80,24 @@ where
     }
 
     /// Makes it end if a peer acknowledges nothing for `limit`.
-    pub(super) fn watching(mut self, sockets: [TcpProbe; 2], limit: Duration) -> Self {
+    pub(crate) fn watching(mut self, sockets: [TcpProbe; 2], limit: Duration) -> Self {
         self.watched = Some((sockets, limit));
         self
+    }
+
+    /// The stream of the client, and that of the endpoint.
+    pub(crate) fn streams(&self) -> (&A, &B) {
+        (self.client, self.endpoint)
+    }
+
+    /// Whether the client has been sent all bytes of the endpoint, and their end.
+    pub(crate) fn has_endpoint_ended(&self) -> bool {
+        self.to_client.state == State::Ended && self.reset.is_none()
+    }
+
+    /// Gives the next [`Copy::run`] its whole idle time.
+    pub(crate) fn restart_idle(&mut self) {
+        self.last_moved = Instant::now();
     }
 
     /// The timer for the idle limit, or for the next check of the peers.
@@ -113,7 +128,7 @@ where
     }
 
     /// As [`Copy::run`], but a wait for a slow reader is no pause.
-    pub(super) async fn run_until_pause(&mut self, pause: Duration) -> Result<(), CopyError> {
+    pub(crate) async fn run_until_pause(&mut self, pause: Duration) -> Result<(), CopyError> {
         loop {
             let ended = self.run(pause, pause).await;
             let mut sockets = self.watched.iter().flat_map(|(sockets, _)| sockets);
@@ -135,7 +150,7 @@ where
     /// # Errors
     /// [`CopyError::Idle`] if no byte has moved for `idle`. After one direction has ended, `half_closed_idle` applies if it is
     /// shorter. [`CopyError::Io`] if a connection broke.
-    pub(super) async fn run(
+    pub(crate) async fn run(
         &mut self,
         mut idle: Duration,
         half_closed_idle: Duration,

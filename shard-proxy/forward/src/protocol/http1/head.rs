@@ -268,6 +268,26 @@ pub(crate) fn write_request(parts: &request::Parts, length: Length, text: &mut B
     end(length, text);
 }
 
+/// Writes the head of a request for another shard, with the version, the form of the target and
+/// the framing that its client has sent.
+pub(crate) fn write_request_unchanged(parts: &request::Parts, text: &mut BytesMut) {
+    let absolute = parts.uri.authority().map(|_| parts.uri.to_string());
+    let relative = parts.uri.path_and_query().map(|target| target.as_str());
+    let target = absolute.as_deref().or(relative).unwrap_or("/");
+    let version = match parts.version {
+        Version::HTTP_10 => " HTTP/1.0\r\n",
+        _ => " HTTP/1.1\r\n",
+    };
+    for piece in [parts.method.as_str(), " ", target, version] {
+        text.extend_from_slice(piece.as_bytes());
+    }
+    match parts.extensions.get::<Spelling>() {
+        Some(spelling) => spelling.write_lines(&parts.headers, text),
+        None => parts.headers.write_lines(text),
+    }
+    text.extend_from_slice(b"\r\n");
+}
+
 /// Writes the head of a response. `headers` must agree with `length`.
 pub(crate) fn write_response(parts: &response::Parts, length: Length, text: &mut BytesMut) {
     let spelling = parts.extensions.get::<Spelling>();

@@ -14,6 +14,7 @@ use super::encoder::Encoder;
 use super::framing::Length;
 use super::output::Output;
 use crate::protocol::pipe::Pipe;
+use crate::protocol::tcp_socket::TcpSocket;
 use crate::protocol::transport::Transport;
 
 /// Minimum rest of a body for which a pipe pays off, bytes.
@@ -55,6 +56,16 @@ impl MessageStream for Transport {
 
     fn poll_splice(&mut self, cx: &mut Context<'_>, pipe: &mut Pipe) -> Poll<io::Result<usize>> {
         pipe.poll_drain(cx, self.for_splice()?)
+    }
+}
+
+impl MessageStream for TcpSocket {
+    fn can_splice(&self) -> bool {
+        true
+    }
+
+    fn poll_splice(&mut self, cx: &mut Context<'_>, pipe: &mut Pipe) -> Poll<io::Result<usize>> {
+        pipe.poll_drain(cx, self)
     }
 }
 

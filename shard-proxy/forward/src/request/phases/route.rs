@@ -11,7 +11,7 @@ use shard_proxy_table::{BodyView, Listener, Outcome, Policies, RequestView, Rule
 use super::filter::FilteredPath;
 use crate::GatewayTable;
 use crate::base::cause::Cause;
-use crate::state::context::Connection;
+use crate::state::context::{Connection, Search};
 use crate::upstream::BackendHandle;
 
 /// The rule for a request. It borrows nothing from the request.
@@ -128,12 +128,12 @@ pub(super) fn check_listener(
 #[inline(never)]
 fn check_member(connection: &Connection, sharing: &Sharing, host: &str) -> Result<(), Cause> {
     let own = &connection.gateway.key;
-    let member =
-        connection
-            .worker
-            .members
-            .find_at(sharing.front().unwrap_or(own), &connection.socket, host);
-    if member.is_ok_and(|member| member.is_none_or(|member| member.gateway.key == *own)) {
+    let owner = connection.worker.members.search(Search {
+        front: sharing.front().unwrap_or(own),
+        chosen: connection.socket.is_passed.then_some(own),
+        ..Search::at(&connection.socket, host)
+    });
+    if owner.is_ok_and(|owner| owner.is_none_or(|owner| owner.key() == own)) {
         return Ok(());
     }
     // The member is newer than the connection, so no request for its server name can succeed.

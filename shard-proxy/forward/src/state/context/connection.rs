@@ -7,11 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use api::TenantId;
 use http::{HeaderValue, Version};
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{AsValue, response};
 
-use super::{Client, ConnectionState, Phase, Socket, TerminatedTls, Worker};
+use super::kept_hops::Passing;
+use super::{Client, ConnectionState, Member, Owner, Phase, Socket, TerminatedTls, Worker};
 use crate::base::config::ForwardConfig;
 use crate::headers::ForwardedHeaders;
 use crate::host;
@@ -43,6 +45,8 @@ pub(crate) enum Refusal {
     Limit(Limit),
     /// The HTTP/2 connection belongs to another tenant of the shared address.
     OtherTenant,
+    /// No shard of the member has accepted it.
+    NoShard,
 }
 
 /// A connection that carries HTTP, as its requests see it.
@@ -81,6 +85,16 @@ pub(super) struct Views {
     /// On a shared address without TLS.
     member: RefCell<Option<Rc<Connection>>>,
     pub(super) guest: RefCell<Option<Rc<Connection>>>,
+    passing: OnceCell<Box<Passing>>,
+}
+
+/// A request that is passed on to another shard. Its connection is busy until this is dropped.
+pub(crate) struct PassedRequest<'a>(&'a ConnectionState);
+
+impl Drop for PassedRequest<'_> {
+    fn drop(&mut self) {
+        self.0.request_ended(Instant::now());
+    }
 }
 
 impl Connection {
@@ -147,41 +161,58 @@ impl Connection {
     }
 
     /// The connection as the Gateway of a request sees it. On a shared address without TLS, the host of each request selects the Gateway.
+    /// `None` if the request must be passed on to another shard, or if one has passed it on.
     #[inline]
-    pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Rc<Self> {
-        let member = (self.gateway.is_front() && !self.tls).then(|| self.for_member(parts));
-        member.flatten().unwrap_or_else(|| Rc::clone(self))
+    pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Option<Rc<Self>> {
+        if self.gateway.is_front() && !self.tls {
+            self.for_host(parts)
+        } else {
+            Some(Rc::clone(self))
+        }
     }
 
-    fn for_member(&self, parts: &Parts) -> Option<Rc<Self>> {
-        let authority = host::authority(parts)?;
-        let member = self
-            .worker
-            .members
-            .find(&self.socket, &host::matched(authority.as_value())?)?;
-        let mut last = self.views.get_or_init(Box::default).member.borrow_mut();
+    fn for_host(self: &Rc<Self>, parts: &Parts) -> Option<Rc<Self>> {
+        if self.socket.is_passed {
+            return None;
+        }
+        let owner = host::authority(parts).and_then(|authority| {
+            let host = host::matched(authority.as_value())?;
+            self.worker.members.find(&self.socket, &host)
+        });
+        match owner {
+            Some(Owner::Local(member)) => Some(self.for_member(member)),
+            Some(Owner::Remote(_)) => None,
+            None => Some(Rc::clone(self)),
+        }
+    }
+
+    /// A clear-text connection of a front as one of its members sees it.
+    pub(crate) fn for_member(&self, member: Member) -> Rc<Self> {
+        let views = self.views.get_or_init(Box::default);
+        let mut last = views.member.borrow_mut();
         // Concurrent streams share the task and the socket, so one tenant would pay for the bytes of the other.
         let is_other_tenant = |last: &Rc<Self>| {
             !Arc::ptr_eq(&last.gateway.tenant.load(), &member.gateway.tenant.load())
                 || self.state.has_request_tenant.get()
                     && !Arc::ptr_eq(&last.gateway, &member.gateway)
         };
-        if self.is_multiplexed() && last.as_ref().is_some_and(is_other_tenant) {
-            let refusing = Self::new(
-                &self.client(),
-                Arc::clone(&self.config),
-                None,
-                self.protocol.clone(),
-            );
-            refusing.refusal.set(Some(Refusal::OtherTenant));
-            return Some(refusing);
+        let is_other_remote = |passing: &Passing| {
+            let (remote, own) = (passing.tenant.borrow(), member.gateway.tenant.load());
+            remote.as_ref().is_some_and(|remote| remote.id != own.id)
+        };
+        if self.is_multiplexed()
+            && (last.as_ref().is_some_and(is_other_tenant)
+                || views.passing.get().is_some_and(|all| is_other_remote(all)))
+        {
+            return self.refusing(Refusal::OtherTenant);
         }
         if last.as_ref().is_some_and(is_other_tenant) {
             self.mark_mixed();
         }
         last.take_if(|last| !Arc::ptr_eq(&last.gateway, &member.gateway));
         let connection = last.get_or_insert_with(|| {
-            let (client, admitted) = self.client().transfer_to_member(member);
+            let socket = self.socket.for_member(&self.worker, member);
+            let (client, admitted) = self.client().transfer_to_member(socket);
             let connection = Self::new(&client, client.config(), None, self.protocol.clone());
             connection.retires_at.set(self.retires_at.get());
             connection
@@ -189,7 +220,55 @@ impl Connection {
                 .set(admitted.err().map(|refused| Refusal::Limit(refused.limit)));
             connection
         });
-        Some(Rc::clone(connection))
+        Rc::clone(connection)
+    }
+
+    /// The hops of a clear-text connection of a front.
+    pub(crate) fn passing(&self) -> &Passing {
+        let views = self.views.get_or_init(Box::default);
+        views.passing.get_or_init(Box::default)
+    }
+
+    /// Gives a clear-text connection of a front to the tenant of a request that it passes on.
+    pub(crate) fn admit_remote(&self, id: &TenantId) -> Result<(), Refusal> {
+        let mut local = self.views.get_or_init(Box::default).member.borrow_mut();
+        let mut remote = self.passing().tenant.borrow_mut();
+        if self.is_multiplexed() {
+            let local_tenant = local.as_ref().map(|view| &view.queue.tenant);
+            if local_tenant
+                .or(remote.as_ref())
+                .is_some_and(|first| first.id != *id)
+            {
+                return Err(Refusal::OtherTenant);
+            }
+            // Other streams are served here, so the budgets of the tenant must still apply.
+            if local.is_some() {
+                return Ok(());
+            }
+        }
+        // The next request for that member must take the connection back.
+        *local = None;
+        remote.take_if(|remote| remote.id != *id);
+        let tenant = remote.get_or_insert_with(|| self.worker.shares.remote_tenant(id));
+        let transferred = self.client().transfer_to_remote(tenant);
+        transferred.map_err(|refused| Refusal::Limit(refused.limit))
+    }
+
+    /// Makes the request the last one if the connection is old.
+    pub(crate) fn begin_passed_request(&self) -> PassedRequest<'_> {
+        if Instant::now() >= self.retires_at.get() {
+            self.retire();
+        }
+        self.state.request_begun();
+        PassedRequest(&self.state)
+    }
+
+    /// A view of a clear-text connection of a front that refuses its request.
+    pub(crate) fn refusing(&self, refusal: Refusal) -> Rc<Self> {
+        let config = Arc::clone(&self.config);
+        let refusing = Self::new(&self.client(), config, None, self.protocol.clone());
+        refusing.refusal.set(Some(refusal));
+        refusing
     }
 
     /// Checks whether the connection can carry a request, and makes the request its last one if it is old.
@@ -248,9 +327,9 @@ impl Connection {
     pub(crate) fn is_ending(&self) -> bool {
         self.worker.phase.get() != Phase::Serving
             || self.gateway.is_removed()
-            // A front leaves a shard before its members do.
-|| (self.socket.is_member && self.socket.has_reached(Phase::Draining))
-|| self.state.must_end.get()
+            // The socket of the front can drain alone, also that of an entry shard.
+            || (self.socket.is_member && self.socket.has_reached(Phase::Draining))
+            || self.state.must_end.get()
     }
 
     /// The address of the client for the log. It is formatted once, because that is slow.

@@ -1,26 +1,91 @@
-//! The members of shared addresses, by hostname. The operator has decided which Gateway can use which name.
+//! The members of shared addresses, by hostname: those that this shard serves, and those in the
+//! directory of a sharded front. The operator has decided which Gateway can use which name.
 
 use std::collections::HashMap;
-use std::mem::discriminant;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use api::GatewayKey;
+use api::{GatewayKey, TenantId};
+use api_snapshot::{Fact, FactKey};
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 
 use super::seat::NoSeat;
-use super::{Client, Socket, SocketProtocol, SocketSpec};
+use super::{Client, Socket, SocketProtocol};
+use crate::state::directory::{Claims, Directory, DirectoryBuilder, ListedMember, PeerAddresses};
 use crate::state::gateway::Gateway;
+use crate::tenancy::shares::Tenant;
 
 /// Length of a DNS name. It limits the cost of a search.
 const NAME_BYTES_MAX: usize = 253;
 
-/// A port of a member.
+/// A port of a member that this shard serves.
 #[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) port: u16,
     pub(crate) protocol: SocketProtocol,
+}
+
+/// A member that has a name in the directory, but not in a table of this shard.
+pub(crate) struct RemoteMember {
+    pub(crate) member: Arc<ListedMember>,
+    pub(crate) directory: Arc<Directory>,
+}
+
+/// The member that gets the clients of a name.
+pub(crate) enum Owner {
+    Local(Member),
+    Remote(RemoteMember),
+}
+
+impl Owner {
+    pub(crate) fn key(&self) -> &GatewayKey {
+        match self {
+            Self::Local(member) => &member.gateway.key,
+            Self::Remote(remote) => &remote.member.key,
+        }
+    }
+
+    fn tenant(&self) -> Option<TenantId> {
+        match self {
+            Self::Local(member) => Some(member.gateway.tenant.load().id.clone()),
+            Self::Remote(remote) => remote.tenant(),
+        }
+    }
+}
+
+impl RemoteMember {
+    /// `None` until its location has arrived.
+    pub(crate) fn tenant(&self) -> Option<TenantId> {
+        Some(self.member.location.load().as_ref()?.tenant.clone())
+    }
+}
+
+/// A search for the owner of a name.
+#[derive(Clone, Copy)]
+pub(crate) struct Search<'a> {
+    pub(crate) front: &'a GatewayKey,
+    pub(crate) port: u16,
+    pub(crate) is_tls: bool,
+    /// Lower-case.
+    pub(crate) host: &'a str,
+    /// The member that an entry shard has chosen. It wins while a name has two members, because
+    /// shards can have learned of these in different orders.
+    pub(crate) chosen: Option<&'a GatewayKey>,
+}
+
+impl<'a> Search<'a> {
+    /// A search at a socket of a front.
+    pub(crate) fn at(socket: &'a Socket, host: &'a str) -> Self {
+        Self {
+            front: &socket.gateway.key,
+            port: socket.listener_port,
+            is_tls: matches!(socket.protocol, SocketProtocol::Tls(_)),
+            host,
+            chosen: None,
+        }
+    }
 }
 
 /// The member with the most specific hostname has no listener on a TLS port. A wildcard would serve the host without that member's restrictions.
@@ -29,60 +94,57 @@ pub(crate) struct OwnerLacksTls;
 /// Members by hostname; a wildcard has no `*`, and the empty name takes all others. While a name passes to another Gateway, it has two members, and the later one gets it.
 type Names = imbl::HashMap<Box<str>, Vec<Member>>;
 
+#[derive(Clone, Default)]
+struct Front {
+    local: Names,
+    directory: Option<Arc<Directory>>,
+}
+
 /// The members of each front. Only the control side writes them.
 #[derive(Default)]
-pub(crate) struct Members(ArcSwap<HashMap<GatewayKey, Names>>);
+pub(crate) struct Members {
+    fronts: ArcSwap<HashMap<GatewayKey, Front>>,
+    facts: Mutex<DirectoryFacts>,
+}
+
+#[derive(Default)]
+struct DirectoryFacts {
+    fronts: HashMap<GatewayKey, DirectoryBuilder>,
+    peers: PeerAddresses,
+}
 
 impl Members {
     /// The member with the most specific hostname for a lower-case host, at a socket of a front. Cost: one look-up for each label.
-    pub(crate) fn find(&self, socket: &Socket, host: &str) -> Option<Member> {
-        self.find_at(&socket.gateway.key, socket, host).ok()?
+    pub(crate) fn find(&self, socket: &Socket, host: &str) -> Option<Owner> {
+        let search = Search::at(socket, host);
+        if socket.gateway.is_removed()
+            && let Some(last) = socket.gateway.last_directory.load_full()
+        {
+            return self.find_after_move(search, last);
+        }
+        self.search(search).ok()?
     }
 
-    /// As [`Members::find`], also for a socket that a member has got from this front.
-    pub(crate) fn find_at(
-        &self,
-        front: &GatewayKey,
-        socket: &Socket,
-        host: &str,
-    ) -> Result<Option<Member>, OwnerLacksTls> {
-        let fronts = self.0.load();
-        let Some(names) = fronts.get(front).filter(|_| host.len() <= NAME_BYTES_MAX) else {
-            return Ok(None);
-        };
-        let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
-        let mut matching = std::iter::once(host)
-            .chain(wildcards)
-            .chain([""])
-            .filter_map(|name| names.get(name))
-            .peekable();
-        let owners = matching
-            .peek()
-            .map_or(&[][..], |members| members.as_slice());
-        let found = matching
-            .flat_map(|members| members.iter().rev())
-            .find(|member| {
-                member.port == socket.listener_port
-                    && discriminant(&member.protocol) == discriminant(&socket.protocol)
-            });
-        // In clear text, a wildcard of the platform or of the same tenant may redirect the hosts of other members to HTTPS.
-        let may_redirect = |found: &Member| {
-            let (gateway, tenant) = (&found.gateway, found.gateway.tenant.load());
-            gateway.key.namespace == front.namespace
-                || owners
-                    .iter()
-                    .any(|owner| Arc::ptr_eq(&owner.gateway.tenant.load(), &tenant))
-        };
-        let is_owner = |found: &Member| {
-            owners
-                .iter()
-                .any(|owner| owner.gateway.key == found.gateway.key)
-        };
-        match (found, &socket.protocol) {
-            (Some(found), _) if is_owner(found) => Ok(Some(found.clone())),
-            (Some(_), SocketProtocol::Tls(_)) => Err(OwnerLacksTls),
-            _ => Ok(found.filter(|found| may_redirect(found)).cloned()),
-        }
+    /// The facts of a front leave a shard with the front, but its connections still drain.
+    #[cold]
+    fn find_after_move(&self, search: Search<'_>, last: Arc<Directory>) -> Option<Owner> {
+        let fronts = self.fronts.load();
+        let mut front = fronts.get(search.front).cloned().unwrap_or_default();
+        let current = front.directory.filter(|current| current.secret.is_some());
+        front.directory = current.or(Some(last));
+        front.search(search).ok()?
+    }
+
+    /// As [`Members::find`], without a socket of the front.
+    pub(crate) fn search(&self, search: Search<'_>) -> Result<Option<Owner>, OwnerLacksTls> {
+        let fronts = self.fronts.load();
+        let front = fronts.get(search.front);
+        front.map_or(Ok(None), |front| front.search(search))
+    }
+
+    /// The current directory of a front.
+    pub(crate) fn directory(&self, front: &GatewayKey) -> Option<Arc<Directory>> {
+        self.fronts.load().get(front)?.directory.clone()
     }
 
     /// Replaces some hostnames of one member in one step. Cost: O(these hostnames × log all).
@@ -92,53 +154,198 @@ impl Members {
         old: &[(&str, &Member)],
         new: &[(&str, &Member)],
     ) {
-        let mut fronts = HashMap::clone(&self.0.load());
-        let names = fronts.entry(front.clone()).or_default();
-        for (hostname, old) in old {
-            if let Some((name, mut members)) =
-                names.remove_with_key(hostname.trim_start_matches('*'))
-            {
-                let is_old = |member: &Member| {
-                    member.gateway.key == old.gateway.key && member.port == old.port
-                };
-                if let Some(position) = members.iter().position(is_old) {
-                    members.remove(position);
-                }
-                if !members.is_empty() {
-                    names.insert(name, members);
+        self.change(front, |Front { local: names, .. }| {
+            for (hostname, old) in old {
+                if let Some((name, mut members)) =
+                    names.remove_with_key(hostname.trim_start_matches('*'))
+                {
+                    let is_old = |member: &Member| {
+                        member.gateway.key == old.gateway.key && member.port == old.port
+                    };
+                    if let Some(position) = members.iter().position(is_old) {
+                        members.remove(position);
+                    }
+                    if !members.is_empty() {
+                        names.insert(name, members);
+                    }
                 }
             }
+            for (hostname, member) in new {
+                let members = names
+                    .entry(hostname.trim_start_matches('*').into())
+                    .or_default();
+                members.reserve_exact(1);
+                members.push(Member::clone(member));
+            }
+        });
+    }
+
+    /// Sets or removes a fact of a directory. Other facts are ignored.
+    pub(crate) fn set_fact(&self, key: &FactKey, fact: Option<&Fact>) {
+        match (key, fact) {
+            (FactKey::ShardedFront(front), fact) => self.build(front, |builder| {
+                builder.directory.secret = match fact {
+                    Some(Fact::ShardedFront(sharded)) => Some(sharded.secret),
+                    _ => None,
+                };
+            }),
+            (FactKey::Member { front, member }, Some(Fact::Member(location))) => {
+                self.build(front, |builder| {
+                    builder.set_location(member, Some(location.clone()));
+                });
+            }
+            (FactKey::Member { front, member }, _) => {
+                self.build(front, |builder| builder.set_location(member, None));
+            }
+            (
+                FactKey::MemberNames {
+                    front,
+                    member,
+                    owner,
+                },
+                fact,
+            ) => {
+                let names = match fact {
+                    Some(Fact::MemberNames(names)) => names.as_slice(),
+                    _ => &[],
+                };
+                self.build(front, |builder| builder.set_names(member, owner, names));
+            }
+            (FactKey::Peers, fact) => {
+                let mut peers = match fact {
+                    Some(Fact::Peers(peers)) => peers.0.clone(),
+                    _ => Vec::new(),
+                };
+                peers.sort_unstable();
+                self.facts.lock().peers = peers.into();
+                let fronts: Vec<_> = self.facts.lock().fronts.keys().cloned().collect();
+                for front in &fronts {
+                    self.build(front, |_| {});
+                }
+            }
+            _ => {}
         }
-        for (hostname, member) in new {
-            let members = names
-                .entry(hostname.trim_start_matches('*').into())
-                .or_default();
-            members.reserve_exact(1);
-            members.push(Member::clone(member));
+    }
+
+    /// Changes the directory of a front, and publishes the result.
+    fn build(&self, front: &GatewayKey, change: impl FnOnce(&mut DirectoryBuilder)) {
+        let DirectoryFacts { fronts, peers } = &mut *self.facts.lock();
+        let builder = fronts.entry(front.clone()).or_default();
+        change(builder);
+        builder.directory.peers = Arc::clone(peers);
+        let directory = (!builder.is_empty()).then(|| Arc::new(builder.directory.clone()));
+        if directory.is_none() {
+            fronts.remove(front);
         }
-        fronts.retain(|_, names| !names.is_empty());
-        self.0.store(Arc::new(fronts));
+        self.change(front, |front| front.directory = directory);
+    }
+
+    fn change(&self, front: &GatewayKey, change: impl FnOnce(&mut Front)) {
+        let mut fronts = HashMap::clone(&self.fronts.load());
+        change(fronts.entry(front.clone()).or_default());
+        fronts.retain(|_, front| !front.local.is_empty() || front.directory.is_some());
+        self.fronts.store(Arc::new(fronts));
+    }
+}
+
+/// All members that have one hostname, on any port.
+#[derive(Clone, Copy)]
+struct Holders<'a> {
+    local: &'a [Member],
+    listed: Claims<'a>,
+}
+
+impl Front {
+    fn search(&self, search: Search<'_>) -> Result<Option<Owner>, OwnerLacksTls> {
+        let host = search.host;
+        if host.len() > NAME_BYTES_MAX {
+            return Ok(None);
+        }
+        let wildcards = host.match_indices('.').map(|(at, _)| &host[at..]);
+        let mut matching = std::iter::once(host)
+            .chain(wildcards)
+            .chain([""])
+            .filter_map(|name| self.holders(name));
+        let Some(owners) = matching.next() else {
+            return Ok(None);
+        };
+        if let Some(found) = self.at_port(owners, search) {
+            return Ok(Some(found));
+        }
+        let Some(found) = matching.find_map(|holders| self.at_port(holders, search)) else {
+            return Ok(None);
+        };
+        if owners.has_member(found.key()) {
+            return Ok(Some(found));
+        }
+        if search.is_tls {
+            return Err(OwnerLacksTls);
+        }
+        // In clear text, a wildcard of the platform or of the same tenant may redirect the hosts of other members to HTTPS.
+        let may_redirect = found.key().namespace == search.front.namespace
+            || found.tenant().is_some_and(|id| owners.has_tenant(&id));
+        Ok(may_redirect.then_some(found))
+    }
+
+    fn holders<'a>(&'a self, name: &'a str) -> Option<Holders<'a>> {
+        let local = self.local.get(name).map_or(&[][..], Vec::as_slice);
+        let listed = self.directory.as_ref().map(|all| all.claims(name));
+        let listed = listed.unwrap_or_default();
+        (!local.is_empty() || listed.iter().next().is_some()).then_some(Holders { local, listed })
+    }
+
+    /// The directory decides, so that a local table does not answer for a name that has passed to
+    /// a member elsewhere. Local tables add the names that the directory does not have yet.
+    fn at_port(&self, holders: Holders<'_>, search: Search<'_>) -> Option<Owner> {
+        let is_at_port = |port, is_tls| (port, is_tls) == (search.port, search.is_tls);
+        let mut local = holders.local.iter().rev().filter(|member| {
+            let is_tls = matches!(member.protocol, SocketProtocol::Tls(_));
+            is_at_port(member.port, is_tls)
+        });
+        let claims = holders.listed.iter();
+        let latest = claims
+            .filter(|claim| is_at_port(claim.port, claim.is_tls))
+            .max_by_key(|claim| Some(&claim.member.key) == search.chosen);
+        let Some(claim) = latest else {
+            return local.next().cloned().map(Owner::Local);
+        };
+        Some(
+            match local.find(|member| member.gateway.key == claim.member.key) {
+                Some(member) => Owner::Local(member.clone()),
+                None => Owner::Remote(RemoteMember {
+                    member: Arc::clone(&claim.member),
+                    directory: self.directory.clone()?,
+                }),
+            },
+        )
+    }
+}
+
+impl Holders<'_> {
+    fn has_member(self, key: &GatewayKey) -> bool {
+        self.local.iter().any(|member| member.gateway.key == *key)
+            || self.listed.iter().any(|claim| claim.member.key == *key)
+    }
+
+    fn has_tenant(self, id: &TenantId) -> bool {
+        let mut local = self.local.iter();
+        local.any(|member| member.gateway.tenant.load().id == *id)
+            || self.listed.iter().any(|claim| {
+                let location = claim.member.location.load();
+                location.as_ref().is_some_and(|found| found.tenant == *id)
+            })
     }
 }
 
 impl Client {
-    /// Passes a connection of a front to a member: it gets the member's table, and counts for the member's tenant. It still drains with the
-    /// socket of the front. The result says whether the tenant can have the connection.
-    pub(crate) fn transfer_to_member(&self, member: Member) -> (Self, Result<(), NoSeat>) {
-        let tenant = member.gateway.tenant.load_full();
+    /// Passes a connection of a front to a member: it gets the member's table, and counts for the member's tenant. `socket` is from
+    /// [`Socket::for_member`]. The result says whether the tenant can have the connection.
+    pub(crate) fn transfer_to_member(&self, socket: Rc<Socket>) -> (Self, Result<(), NoSeat>) {
+        let tenant = socket.gateway.tenant.load_full();
         self.worker.scheduler.queue(&tenant).adopt_current();
-        let spec = SocketSpec {
-            gateway: member.gateway,
-            protocol: member.protocol,
-            ..self.socket.spec
-        };
         let client = Self {
             worker: Rc::clone(&self.worker),
-            socket: Rc::new(Socket {
-                spec,
-                phase: Rc::clone(&self.socket.phase),
-                is_member: true,
-            }),
+            socket,
             peer: self.peer,
             state: Rc::clone(&self.state),
             terminated_tls: self.terminated_tls.clone(),
@@ -146,5 +353,12 @@ impl Client {
         // A load balancer can send requests for many members on one connection. It is new only for the first one.
         let is_new = self.state.tenant().is_placeholder();
         (client, self.state.transfer(&self.worker, &tenant, is_new))
+    }
+
+    /// Makes a connection that is passed on run in the turns of its tenant, and count for that
+    /// tenant's share of this shard. Budgets and usage count in the serving shard.
+    pub(crate) fn transfer_to_remote(&self, tenant: &Arc<Tenant>) -> Result<(), NoSeat> {
+        self.worker.scheduler.queue(tenant).adopt_current();
+        self.state.transfer(&self.worker, tenant, false)
     }
 }

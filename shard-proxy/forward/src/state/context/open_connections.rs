@@ -195,6 +195,11 @@ impl ConnectionState {
         &self.socket
     }
 
+    /// The peer of that socket, also if a PROXY header names another client.
+    pub(crate) fn peer(&self) -> SocketAddr {
+        self.peer
+    }
+
     pub(crate) fn tenant(&self) -> Arc<Tenant> {
         Arc::clone(&self.seat.borrow().tenant)
     }

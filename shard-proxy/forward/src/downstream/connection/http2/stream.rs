@@ -33,7 +33,7 @@ thread_local! {
     static HTTP3_REQUESTS: FreeList = const { FreeList::new() };
 }
 
-/// Returns the future of a request, and its stream.
+/// Returns the future of a request, and its stream. `connection` is the view for this request.
 pub(in crate::downstream::connection) fn begin<S: SendHalf + 'static>(
     connection: &Rc<Connection>,
     streams: &Rc<Streams>,
@@ -42,7 +42,7 @@ pub(in crate::downstream::connection) fn begin<S: SendHalf + 'static>(
     body: Option<StreamBody>,
 ) -> (impl Future<Output = ()> + Unpin + use<S>, ReusedRc<Stream>) {
     let mut parts = request.parts;
-    let connection = connection.for_request(&parts);
+    let connection = Rc::clone(connection);
     let body = match request.refusal {
         Some(cause) => Err(cause),
         None => prepare(&connection, &mut parts, request.length, body),
@@ -56,6 +56,21 @@ pub(in crate::downstream::connection) fn begin<S: SendHalf + 'static>(
         false => &REQUESTS,
     };
     (ReusedFuture::new(free, serving), stream)
+}
+
+/// As the future of [`begin`], for a request whose stream is open already.
+pub(super) fn serve_with(
+    connection: Rc<Connection>,
+    open: OpenStream,
+    mut request: Request,
+    sender: impl SendHalf,
+    body: Option<StreamBody>,
+) -> impl Future<Output = ()> {
+    let body = match request.refusal {
+        Some(cause) => Err(cause),
+        None => prepare(&connection, &mut request.parts, request.length, body),
+    };
+    serve(connection, open, request.parts, body, sender)
 }
 
 /// Gives the head the form and the limits that it has in HTTP/1.1.

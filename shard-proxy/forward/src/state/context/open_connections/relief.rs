@@ -36,7 +36,7 @@ impl OpenConnections {
     pub(crate) fn close_idle(&self, worker: &Worker, idle_max: Duration) {
         let tenants = worker
             .shares
-            .tenants()
+            .with_connections()
             .into_iter()
             .filter(|tenant| tenant.open() > 0);
         let (open, weights) = tenants.fold((0, 0), |(open, weights), tenant| {

@@ -1,0 +1,20 @@
+//! The entry shard's side of a hop: the connection to a shard that serves a member of a sharded
+//! front.
+//!
+//! ```text
+//!   client --> entry shard: open (choose a shard, handshake) --> hop_listener of the serving shard
+//!                           relay (copy bytes) <---------------> an ordinary client connection
+//!                           notice (this socket drains) -------> GOAWAY, Connection: close
+//! ```
+//! A serving shard never passes a hop on, so there is no loop.
+
+mod exchange;
+pub(crate) mod handshake;
+mod open;
+mod relay;
+mod request;
+
+pub(crate) use self::exchange::receive;
+pub(crate) use self::open::{NoHop, Opened, open};
+pub(crate) use self::relay::relay;
+pub(crate) use self::request::{SENDS_MAX, accept, find_hop, mark, unmark, widen_head_limits};

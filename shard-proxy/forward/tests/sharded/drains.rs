@@ -1,0 +1,221 @@
+//! Drains and moves of the entry shard and of the serving shard.
+
+use std::io::{Read, Write};
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::time::Duration;
+
+use api_snapshot::FactKey;
+use api_snapshot::config::TlsMode;
+use perf_testing::{Link, Shape, with_links};
+
+use super::pool::{
+    HTTP, HTTPS, Member, Pool, answerer, connect, exchange, front, get, is_last, response,
+};
+use super::tls::tunnel;
+use crate::support::http2::frame;
+use crate::support::websocket::HANDSHAKE;
+use crate::support::{Scripted, WAIT, block_on, read_head, status, wait_for};
+
+trait Stream: Read + Write {}
+impl<S: Read + Write> Stream for S {}
+
+/// Sends requests over HTTP and HTTPS while `change` runs, and some more. Each must succeed. A
+/// client connects again only after `Connection: close`.
+fn under_traffic(pool: &Pool, change: impl FnOnce()) {
+    let (is_done, answered) = (AtomicBool::new(false), [0; 2].map(AtomicUsize::new));
+    let send = |port, answered: &AtomicUsize| {
+        let open = || -> Box<dyn Stream> {
+            match port {
+                HTTP => Box::new(pool.connect(0, HTTP)),
+                _ => Box::new(pool.tls("a.test")),
+            }
+        };
+        let request = "POST / HTTP/1.1\r\nHost: a.test\r\nContent-Length: 1\r\n\r\nx";
+        let mut stream = open();
+        while !is_done.load(SeqCst) {
+            let answer = exchange(&mut stream, request);
+            assert_eq!(answerer(&answer), "a", "{port}");
+            answered.fetch_add(1, SeqCst);
+            if is_last(&answer) {
+                stream = open();
+            }
+        }
+    };
+    let wait_for_more = || {
+        for count in &answered {
+            let before = count.load(SeqCst);
+            wait_for(|| (count.load(SeqCst) > before + 10).then_some(()));
+        }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| send(HTTP, &answered[0]));
+        scope.spawn(|| send(HTTPS, &answered[1]));
+        let changing = std::panic::AssertUnwindSafe(|| {
+            wait_for_more();
+            change();
+            wait_for_more();
+        });
+        // Otherwise, the scope would wait for the clients forever.
+        let changed = std::panic::catch_unwind(changing);
+        is_done.store(true, SeqCst);
+        changed.unwrap();
+    });
+}
+
+#[test]
+fn a_serving_shard_drains_without_a_lost_request() {
+    let pool = Pool::new(3);
+    let member = Member::new("a", "a.test");
+    pool.add(&member, &[1]);
+    under_traffic(&pool, || {
+        pool.add(&member, &[1, 2]);
+        assert!(block_on(pool.shards[1].drain(WAIT)));
+    });
+    // It still serves if no other shard can.
+    pool.list_everywhere(&member, &[1]);
+    assert_eq!(pool.ask("a.test"), ["a", "a"]);
+    assert!(pool.events(0, "draining") > 0);
+}
+
+#[test]
+fn a_member_moves_away_from_the_entry_shard_on_and_back_without_a_lost_request() {
+    let pool = Pool::new(3);
+    let member = Member::new("a", "a.test");
+    pool.add(&member, &[0]);
+    under_traffic(&pool, || {
+        for (from, to) in [(0, 1), (1, 2), (2, 0)] {
+            pool.add(&member, &[to]);
+            block_on(pool.shards[from].leave(&member.key));
+            let before = pool.shards[to as usize].load().requests_total;
+            wait_for(|| {
+                (pool.shards[to as usize].load().requests_total > before + 20).then_some(())
+            });
+            // Only the idle hop of the clear-text connection stays, until its time limit.
+            let is_left = || from == 0 || pool.shards[from].load().connections <= 1;
+            wait_for(|| is_left().then_some(()));
+        }
+    });
+}
+
+/// Sends requests until one is the last of its connection.
+fn expect_a_last_response(stream: &mut impl Stream) {
+    wait_for(|| {
+        let answer = get(stream, "a.test");
+        assert_eq!(answerer(&answer), "a");
+        is_last(&answer).then_some(())
+    });
+}
+
+#[test]
+fn an_entry_shard_makes_the_serving_shard_end_its_connections() {
+    for is_shutdown in [true, false] {
+        let mut pool = Pool::new(2);
+        let member = Member::new("a", "a.test");
+        pool.add(&member, &[1]);
+        let (mut clear, mut tls) = (pool.connect(0, HTTP), pool.tls("a.test"));
+        let mut idle = pool.tls("a.test");
+        for answer in [
+            get(&mut clear, "a.test"),
+            get(&mut tls, "a.test"),
+            get(&mut idle, "a.test"),
+        ] {
+            assert!(!is_last(&answer));
+        }
+        pool.tls.alpn_protocols = vec![b"h2".into()];
+        let mut http2 = pool.tls("a.test");
+        let preface = [
+            &b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"[..],
+            &frame(4, 0, 0, &[]),
+        ];
+        http2.write_all(&preface.concat()).unwrap();
+        std::thread::scope(|scope| {
+            if is_shutdown {
+                scope.spawn(|| assert!(block_on(pool.shards[0].drain(WAIT))));
+            } else {
+                // The facts of a front leave with it.
+                block_on(pool.shards[0].leave(&front()));
+                pool.shards[0].set_policy_fact(&FactKey::ShardedFront(front()), None);
+                pool.shards[0].set_policy_fact(&FactKey::Peers, None);
+                pool.list(0, &member, None);
+            }
+            expect_a_last_response(&mut clear);
+            expect_a_last_response(&mut tls);
+            const GOAWAY: u8 = 7;
+            let mut head = [0; 9];
+            while head[3] != GOAWAY {
+                http2.read_exact(&mut head).unwrap();
+                http2.read_exact(&mut vec![0; head[2].into()]).unwrap();
+            }
+            drop((clear, tls, http2));
+        });
+        // The idle client has not closed its connection.
+        pool.wait_until_idle();
+        assert_eq!(response(&mut idle), None);
+    }
+}
+
+#[test]
+fn the_tunnels_of_a_member_outlast_its_move() {
+    let pool = Pool::new(3);
+    let (web, stream) = (
+        Member::new("a", "a.test"),
+        tunnel("b.test", TlsMode::Terminate, &Scripted::ok()),
+    );
+    pool.add(&web, &[1]);
+    pool.add(&stream, &[1]);
+    let (mut socket, mut tunnel, mut idle) = (
+        pool.connect(0, HTTP),
+        pool.tls("b.test"),
+        pool.tls("a.test"),
+    );
+    assert_eq!(status(&exchange(&mut socket, HANDSHAKE)), 101);
+    assert_eq!(answerer(&get(&mut tunnel, "b.test")), "ok");
+    assert_eq!(answerer(&get(&mut idle, "a.test")), "a");
+    for member in [&web, &stream] {
+        pool.add(member, &[2]);
+        block_on(pool.shards[1].leave(&member.key));
+    }
+    // This is the phase in which idle connections close.
+    assert_eq!(idle.sock.read(&mut [0]).unwrap(), 0);
+    assert_eq!(answerer(&get(&mut tunnel, "b.test")), "ok");
+    assert_eq!(exchange(&mut socket, "echo\r\n\r\n"), "echo\r\n\r\n");
+}
+
+#[test]
+fn a_distant_client_gets_its_whole_response_although_both_shards_drain() {
+    with_links(|| {
+        for port in [HTTP, HTTPS] {
+            let shape = Shape {
+                round_trip: Duration::from_millis(80),
+                rate: 4,
+                loss: 0,
+            };
+            let link = Link::new(shape).unwrap();
+            let pool = Pool::with(2, &[], |config| {
+                if config.shard.0 == 0 {
+                    config.target_address = link.server().into();
+                }
+            });
+            pool.add(&Member::new("a", "a.test"), &[1]);
+            drop(pool.connect(0, port));
+            let socket = connect(link.to(pool.address(0, port).port()));
+            let mut stream: Box<dyn Stream> = match port {
+                HTTP => Box::new(socket),
+                _ => Box::new(pool.tls_on(socket, "a.test")),
+            };
+            let request = b"GET /bytes/1000000 HTTP/1.1\r\nHost: a.test\r\n\r\n";
+            stream.write_all(request).unwrap();
+            read_head(&mut stream).unwrap();
+            std::thread::scope(|scope| {
+                scope.spawn(|| assert!(block_on(pool.shards[1].drain(WAIT))));
+                // The network of a pod ends with its process.
+                scope.spawn(|| {
+                    assert!(block_on(pool.shards[0].drain(WAIT)));
+                    link.set_cut(true);
+                });
+                stream.read_exact(&mut vec![0; 1_000_000]).unwrap();
+            });
+        }
+    });
+}

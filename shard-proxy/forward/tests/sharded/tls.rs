@@ -1,0 +1,311 @@
+//! Who gets a name, the handshake of a hop, and TLS over it.
+
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Shutdown, TcpListener};
+use std::sync::Arc;
+
+use api_snapshot::config::{
+    AddressRange, ClientField, ClientLimits, ListenerProtocol, ListenerSpec, ProxyProtocol, TlsMode,
+};
+use api_snapshot::facts::BackendProtocol::Http1;
+use api_telemetry::names;
+use rustls::{ClientConnection, HandshakeKind};
+use socket2::{Domain, Socket, Type};
+
+use super::pool::{HTTP, HTTPS, Member, Pool, answerer, connect, exchange, get};
+use crate::support::streams::{stream_listener, stream_rule};
+use crate::support::{Scripted, counter, entries, refusing, status, wait_for};
+
+#[test]
+fn a_member_on_other_shards_gets_its_clients_and_only_these_shards_count_them() {
+    let pool = Pool::new(3);
+    pool.add(&Member::new("a", "a.test"), &[1, 2]);
+    pool.add(&Member::new("b", "b.test"), &[0, 1]);
+    for _ in 0..20 {
+        assert_eq!(pool.ask("a.test"), ["a", "a"]);
+    }
+    assert_eq!(pool.shards[0].load().requests_total, 0);
+    let served = [1, 2].map(|shard| pool.shards[shard].load().requests_total);
+    assert!(
+        served[0] + served[1] == 40 && !served.contains(&0),
+        "{served:?}"
+    );
+    assert_eq!(pool.ask("b.test"), ["b", "b"]);
+    assert_eq!(pool.ask("c.test"), ["platform", "platform"]);
+    assert_eq!(pool.events(0, "connection_passed"), 20);
+    pool.wait_until_idle();
+    assert_eq!(pool.events(0, "request_passed"), 20);
+    let mut tenants = pool.shards[0].usage().tenants.to_vec();
+    tenants.retain(|usage| usage.tenant.to_string() == "namespace/a");
+    assert!(tenants.is_empty(), "{tenants:?}");
+    assert_eq!(counter(&pool.shards[0], names::CONNECTION_FAILURES, ""), 0);
+}
+
+#[test]
+fn the_serving_shard_has_the_client_and_the_policy_of_the_port() {
+    let trusted = vec![AddressRange {
+        address: [127, 0, 0, 0].into(),
+        prefix_bits: 8,
+    }];
+    let policy = [
+        ClientField::ProxyProtocol(Some(ProxyProtocol {
+            is_required: true,
+            trusted,
+        })),
+        ClientField::Limits(ClientLimits {
+            headers: Some(2),
+            ..ClientLimits::default()
+        }),
+    ];
+    let pool = Pool::with(2, &policy, |_| {});
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    let proxied = |port| {
+        let mut stream = pool.connect(0, port);
+        stream
+            .write_all(b"PROXY TCP4 192.0.2.1 10.0.0.1 5000 443\r\n")
+            .unwrap();
+        stream
+    };
+    let (mut clear, mut tls) = (proxied(HTTP), pool.tls_on(proxied(HTTPS), "a.test"));
+    let two = "GET / HTTP/1.1\r\nHost: a.test\r\nA: 1\r\n\r\n";
+    for (seen, port) in [
+        (exchange(&mut clear, two), 18080),
+        (exchange(&mut tls, two), 18443),
+    ] {
+        assert!(seen.contains("x-forwarded-for: 192.0.2.1\r\n"), "{seen}");
+        assert!(
+            seen.contains(&format!("x-forwarded-port: {port}\r\n")),
+            "{seen}"
+        );
+        assert!(!seen.contains("shardway-member"), "{seen}");
+    }
+    let three = two.replace("A: 1", "A: 1\r\nB: 2");
+    assert_eq!(status(&exchange(&mut clear, &three)), 431);
+    assert_eq!(status(&exchange(&mut tls, &three)), 431);
+}
+
+#[test]
+fn a_session_is_resumed_over_another_hop() {
+    let pool = Pool::new(2);
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    let config = Arc::new(pool.tls.clone());
+    let kinds = [(); 2].map(|()| {
+        let session = ClientConnection::new(Arc::clone(&config), "a.test".try_into().unwrap());
+        let mut tls = rustls::StreamOwned::new(session.unwrap(), pool.connect(0, HTTPS));
+        assert_eq!(answerer(&get(&mut tls, "a.test")), "a");
+        tls.conn.handshake_kind().unwrap()
+    });
+    assert_eq!(kinds, [HandshakeKind::Full, HandshakeKind::Resumed]);
+}
+
+#[test]
+fn the_rules_for_names_are_the_same_wherever_the_members_are() {
+    for (wide, exact) in [(0, 0), (0, 1), (1, 0), (1, 1), (1, 2)] {
+        let pool = Pool::new(3);
+        pool.add(&Member::new("wide", "*.apps.test"), &[wide]);
+        pool.add(&Member::new("exact", "a.apps.test"), &[exact]);
+        pool.add(
+            &Member::with_ports("plain", "b.apps.test", &[HTTP]),
+            &[exact],
+        );
+        pool.add(
+            &Member::with_ports("secure", "c.apps.test", &[HTTPS]),
+            &[exact],
+        );
+        assert_eq!(pool.ask("a.apps.test"), ["exact", "exact"]);
+        assert_eq!(pool.ask("z.apps.test"), ["wide", "wide"]);
+        assert_eq!(pool.ask("b.apps.test"), ["plain", "421"]);
+        assert_eq!(pool.ask("c.apps.test"), ["platform", "secure"]);
+        // A client reuses a connection for all names of its certificate.
+        for server_name in ["z.apps.test", "c.test"] {
+            let mut tls = pool.tls(server_name);
+            assert_eq!(answerer(&get(&mut tls, "a.apps.test")), "421");
+        }
+    }
+    let pool = Pool::new(3);
+    let mut redirecting = Member::with_ports("platform", "*.apps.test", &[HTTP]);
+    redirecting.backend = Member::new("redirect", "unused").backend;
+    pool.add(&redirecting, &[1]);
+    pool.add(&Member::with_ports("secure", "c.apps.test", &[HTTPS]), &[2]);
+    assert_eq!(pool.ask("c.apps.test"), ["redirect", "secure"]);
+}
+
+/// A member with a TLSRoute.
+pub(super) fn tunnel(host: &str, mode: TlsMode, backend: &Scripted) -> Member {
+    let mut spec = ListenerSpec {
+        port: HTTPS,
+        ..stream_listener(ListenerProtocol::Tls(mode), Some(host))
+    };
+    spec.certificates
+        .fill(api::CertificateKey::new("shop", "server"));
+    let mut member = Member::new("tunnel", host);
+    member.entries = entries(vec![("tunnel", spec)], vec![]);
+    member.entries.push(stream_rule("tunnel"));
+    member.backend = (Http1, backend.address);
+    member
+}
+
+fn client_hello(pool: &Pool, host: &'static str) -> Vec<u8> {
+    let session = ClientConnection::new(Arc::new(pool.tls.clone()), host.try_into().unwrap());
+    let mut hello = Vec::new();
+    session.unwrap().write_tls(&mut hello).unwrap();
+    hello
+}
+
+#[test]
+fn tunnels_pass_their_bytes_a_half_close_and_a_reset() {
+    let pool = Pool::new(2);
+    let after_the_end = Scripted::new(|_, stream, _| {
+        let mut all = Vec::new();
+        stream.read_to_end(&mut all).unwrap();
+        stream.write_all(&all).unwrap();
+        if all.ends_with(b"reset") {
+            let socket = socket2::SockRef::from(&*stream);
+            socket.set_linger(Some(std::time::Duration::ZERO)).unwrap();
+        }
+    });
+    pool.add(
+        &tunnel("a.test", TlsMode::Passthrough, &after_the_end),
+        &[1],
+    );
+    for (last, end) in [
+        (vec![7; 3_000_000], None),
+        (b"reset".into(), Some(ErrorKind::ConnectionReset)),
+    ] {
+        let sent = [client_hello(&pool, "a.test"), last].concat();
+        let (mut stream, mut received) = (pool.connect(0, HTTPS), Vec::new());
+        stream.write_all(&sent).unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        let ended = stream.read_to_end(&mut received);
+        assert!(received == sent);
+        assert_eq!(ended.err().map(|error| error.kind()), end);
+    }
+    pool.add(&tunnel("a.test", TlsMode::Terminate, &Scripted::ok()), &[1]);
+    assert_eq!(answerer(&get(&mut pool.tls("a.test"), "a.test")), "ok");
+    pool.wait_until_idle();
+}
+
+#[test]
+fn a_shard_with_another_secret_gets_no_client() {
+    let pool = Pool::new(2);
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    pool.set_secret(1, 2);
+    assert_eq!(pool.ask("a.test"), ["503", "closed"]);
+    assert!(pool.events(0, "unauthentic") > 0 && pool.events(1, "rejected") > 0);
+    assert_eq!(pool.events(1, "served"), 0);
+    wait_for(|| {
+        (counter(&pool.shards[0], names::CONNECTION_FAILURES, "no_shard") == 1).then_some(())
+    });
+    pool.set_secret(1, 1);
+    assert_eq!(pool.ask("a.test"), ["a", "a"]);
+}
+
+#[test]
+fn a_recorded_header_is_refused() {
+    let pool = Pool::new(2);
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    let serving = pool.shards[1].peer_address().unwrap();
+    // It shares the port with the workers, so the kernel gives it some of the hops.
+    let recorder = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    recorder.set_reuse_port(true).unwrap();
+    recorder.bind(&serving.into()).unwrap();
+    recorder.listen(1).unwrap();
+    recorder.set_nonblocking(true).unwrap();
+    let mut clients = Vec::new();
+    let mut entry = wait_for(|| {
+        if pool.events(1, "served") == clients.len() as u64 {
+            let mut client = pool.connect(0, HTTPS);
+            client.write_all(&client_hello(&pool, "a.test")).unwrap();
+            clients.push(client);
+        }
+        Some(recorder.accept().ok()?.0)
+    });
+    drop(recorder);
+    let (served, mut first) = (clients.len() as u64, connect(serving));
+    let (mut greeting, mut length) = ([0; 20], [0; 2]);
+    first.read_exact(&mut greeting).unwrap();
+    entry.write_all(&greeting).unwrap();
+    entry.read_exact(&mut length).unwrap();
+    let mut rest = vec![0; usize::from(u16::from_be_bytes(length)) + 32];
+    entry.read_exact(&mut rest).unwrap();
+    let header = [&length[..], &rest].concat();
+    first.write_all(&header).unwrap();
+    wait_for(|| (pool.events(1, "served") == served).then_some(()));
+
+    let mut second = connect(serving);
+    second.read_exact(&mut greeting).unwrap();
+    second.write_all(&header).unwrap();
+    assert_eq!(second.read(&mut length).unwrap(), 0);
+    assert_eq!(
+        [pool.events(1, "served"), pool.events(1, "rejected")],
+        [served, 1]
+    );
+}
+
+#[test]
+fn silent_connections_do_not_lock_the_port_for_hops() {
+    let pool = Pool::with(2, &[], |config| config.workers = 1);
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    let serving = pool.shards[1].peer_address().unwrap();
+    let _silent: Vec<_> = (0..300).map(|_| connect(serving)).collect();
+    assert_eq!(pool.ask("a.test"), ["a", "a"]);
+    assert!(pool.events(1, "rejected") >= 44);
+}
+
+#[test]
+fn a_stale_directory_costs_a_referral_and_never_loops_or_reaches_another_tenant() {
+    let pool = Pool::new(3);
+    let member = Member::new("a", "a.apps.test");
+    pool.add(&Member::new("wide", "*.apps.test"), &[0, 1]);
+    pool.add(&member, &[2]);
+    pool.list(0, &member, Some(&[1]));
+    assert_eq!(pool.ask("a.apps.test"), ["a", "a"]);
+    assert_eq!(pool.events(0, "not_here"), 2);
+    // Each of the two names the other.
+    pool.list(1, &member, Some(&[0]));
+    assert_eq!(pool.ask("a.apps.test"), ["503", "closed"]);
+    // The second shard would give the name to its wildcard.
+    pool.list(1, &member, None);
+    assert_eq!(pool.ask("a.apps.test"), ["503", "closed"]);
+    assert_eq!(pool.shards[1].load().requests_total, 0);
+}
+
+#[test]
+fn a_shard_that_hangs_or_is_gone_is_passed_over() {
+    let pool = Pool::new(2);
+    let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+    pool.set_peers(&[hanging.local_addr().unwrap(), refusing()]);
+    let member = Member::new("a", "a.test");
+    pool.serve(1, &member);
+    // The last one is not in `Peers`. The time limit for a handshake is an hour.
+    pool.list_everywhere(&member, &[1, 2, 3, 4]);
+    wait_for(|| {
+        assert_eq!(pool.ask("a.test"), ["a", "a"]);
+        (pool.events(0, "slow") > 0 && pool.events(0, "unreachable") > 0).then_some(())
+    });
+}
+
+#[test]
+fn a_tenant_whose_shards_hang_leaves_connections_for_others() {
+    let pool = Pool::with(2, &[], |config| {
+        (config.connections_max, config.client_connections_max) = (40, Some(1000));
+    });
+    let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+    pool.set_peers(&[hanging.local_addr().unwrap()]);
+    pool.list_everywhere(&Member::new("a", "a.test"), &[2]);
+    pool.add(&Member::new("b", "b.test"), &[1]);
+    let refused = || counter(&pool.shards[0], names::CONNECTION_FAILURES, "tenant_limit");
+    hanging.set_nonblocking(true).unwrap();
+    let (mut clients, mut hops) = (Vec::new(), Vec::new());
+    for sent in 1..=50 {
+        let mut client = pool.connect(0, HTTPS);
+        client.write_all(&client_hello(&pool, "a.test")).unwrap();
+        clients.push(client);
+        wait_for(|| {
+            hops.extend(hanging.accept().ok());
+            (hops.len() as u64 + refused() >= sent).then_some(())
+        });
+    }
+    assert!(hops.len() <= 32, "{}", hops.len());
+    assert_eq!(pool.ask("b.test"), ["b", "b"]);
+}
