@@ -181,9 +181,15 @@ impl RoutingSnapshot {
         Applied::Invalid { reason }
     }
 
-    /// Returns the pools other than the main one, also those that are gone. Cost: O(facts).
+    /// Returns the pools other than the main one, also those that are gone. They stay when the level
+    /// is lowered, because their shards can still have valid certificates. Cost: O(pools).
     pub fn additional_pools(&self) -> Vec<(api::Name, crate::tenancy::AdditionalPool)> {
-        let pools = self.facts.iter().filter_map(|(key, _)| {
+        // The name ends the key, and an empty one has one byte.
+        let mut prefix = crate::encode(&FactKey::AdditionalPool("".into()));
+        prefix.pop();
+        let later = self.facts.iter_after(&prefix);
+        let facts = later.take_while(|(key, _)| key.starts_with(&prefix));
+        let pools = facts.filter_map(|(key, _)| {
             let Ok(FactKey::AdditionalPool(name)) = crate::decode("fact key", key) else {
                 return None;
             };
@@ -220,12 +226,6 @@ impl RoutingSnapshot {
         // An older release can run from now on, and objects can then rely on its defaults.
         if self.level < Level::FIRST_LEVEL_FACT {
             self.facts.apply(&Op::remove(&FactKey::FirstLevel));
-        }
-        if self.level < Level::POOLS {
-            for (name, _) in self.additional_pools() {
-                self.facts
-                    .apply(&Op::remove(&FactKey::AdditionalPool(name)));
-            }
         }
         if self.level < Level::HISTORY {
             self.history = SpecHistory::default();

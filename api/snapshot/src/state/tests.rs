@@ -239,6 +239,33 @@ fn a_lowering_removes_the_first_level_for_good() {
 }
 
 #[test]
+fn the_numbers_of_pools_outlast_a_lowering() {
+    let mut state = RoutingSnapshot::default();
+    state.apply(Revision(1), Command::SetLevel(Level::POOLS));
+    let pool = |number| crate::tenancy::AdditionalPool {
+        number: api::PoolNumber(number),
+        state: Default::default(),
+        dedicated: Vec::new(),
+    };
+    let pools = vec![
+        (api::Name::from("a"), pool(1)),
+        (api::Name::from("b".repeat(40).as_str()), pool(2)),
+    ];
+    let mut delta = Delta::default();
+    delta.facts.ops = vec![op(1, Some(1)), op(255, Some(1))];
+    for (name, pool) in pools.clone() {
+        let key = FactKey::AdditionalPool(name);
+        delta
+            .facts
+            .ops
+            .push(Op::put(&key, &Fact::AdditionalPool(pool)));
+    }
+    state.apply(Revision(2), Command::Commit(delta));
+    state.apply(Revision(3), Command::SetLevel(Level(4)));
+    assert_eq!(state.additional_pools(), pools);
+}
+
+#[test]
 #[should_panic(expected = "Run the newer release")]
 fn a_higher_level_is_refused_in_a_snapshot_and_in_the_log() {
     let newer = Level(Level::MAX.0 + 1);
