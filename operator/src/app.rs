@@ -9,7 +9,7 @@ use api::PoolKey;
 use api_telemetry::task;
 use operator_consensus::Log;
 use operator_infrastructure::{
-    Guards, OwnWrites, PoolController, ServiceController, WorkloadScaler,
+    OwnWrites, PoolController, Protections, ServiceController, WorkloadScaler,
 };
 use operator_kubernetes::{ApiServer, ApiServerHealth};
 use operator_pipeline::{
@@ -380,7 +380,7 @@ fn services(
         &replica,
         service_controller.pods(),
     )
-    .with_guards(Guards {
+    .with_protections(Protections {
         has_budgets: config.pool_budgets,
         has_policies: config.pool_policies,
         port_list: config.port_list.clone(),

@@ -65,7 +65,12 @@ pub(crate) async fn drain(
         placement.gateways_on(shard)
     );
     consent.confirm(Reach::AllTenants(&subject)).await?;
-    pods.change_pool(pool, |spec| json!({"drainedShards": Vec::from_iter(drained_except(spec, shard).into_iter().chain([shard.into()]))})).await?;
+    pods.change_pool(pool, |spec| {
+        let mut drained: Vec<u64> = drained_except(spec, shard).into_iter().collect();
+        drained.push(shard.into());
+        json!({"drainedShards": drained})
+    })
+    .await?;
     let begun = Instant::now();
     loop {
         let left = placement::read(client, None).await?.gateways_on(shard);
@@ -144,7 +149,7 @@ pub(crate) async fn rebalance(
     });
     let table = render(
         &["TENANT", "GATEWAYS", "FROM", "TO", "POOL"],
-        &Vec::from_iter(rows),
+        &rows.collect::<Vec<_>>(),
     );
     if is_dry_run {
         return Ok(format!("{table}\ndry run: nothing has moved\n"));

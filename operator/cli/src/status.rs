@@ -97,7 +97,7 @@ impl Status {
                 .unwrap_or_default(),
             None => Vec::new(),
         };
-        let problems = Vec::from_iter(messages(true).chain(unprotected).chain(shortages));
+        let problems: Vec<_> = messages(true).chain(unprotected).chain(shortages).collect();
         Ok(Self {
             healthy: problems.is_empty(),
             namespace: namespace.map(str::to_owned),

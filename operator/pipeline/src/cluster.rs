@@ -39,7 +39,7 @@ impl Pipeline {
 
     pub(crate) fn mark_services_stale(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {
         if let Some(services) = &mut self.services {
-            services.mark_stale(gateways);
+            services.mark_outdated(gateways);
         }
     }
 

@@ -44,11 +44,11 @@ pub struct GatewayServices {
     /// Settings of the Services in the main pool, which a Gateway can override.
     settings: ServiceSettings,
     /// `staleEndpointsWaitSeconds` of the pool.
-    stale_wait: Option<Duration>,
+    stale_endpoints_wait: Option<Duration>,
     /// The Services and endpoints that exist.
     observed: BTreeMap<GatewayKey, ObservedService>,
     /// Gateways whose desired Service may differ from the published one.
-    stale: BTreeSet<GatewayKey>,
+    outdated: BTreeSet<GatewayKey>,
     /// Desired Services that were published since this replica leads.
     published: BTreeMap<GatewayKey, DesiredService>,
     /// Gateways whose parameters have not been read yet. Their Services stay as they are.
@@ -87,10 +87,10 @@ impl GatewayServices {
             own_writes: None,
             is_complete: false,
             settings: ServiceSettings::default(),
-            stale_wait: None,
+            stale_endpoints_wait: None,
             observed: BTreeMap::new(),
             confirmations: BTreeMap::new(),
-            stale: BTreeSet::new(),
+            outdated: BTreeSet::new(),
             published: BTreeMap::new(),
             unread: BTreeSet::new(),
             must_delete_unowned: false,
@@ -209,7 +209,7 @@ impl GatewayServices {
     }
 
     pub(crate) fn set_confirmations(&mut self, gateway: GatewayKey, shards: Confirmations) {
-        self.stale.insert(gateway.clone());
+        self.outdated.insert(gateway.clone());
         match shards == Confirmations::default() {
             true => self.confirmations.remove(&gateway),
             false => self.confirmations.insert(gateway, shards),
@@ -252,23 +252,23 @@ impl GatewayServices {
         }
     }
 
-    /// The settings of Services changed: every Gateway is stale. Returns whether they did.
+    /// The settings of Services changed: every Service is outdated. Returns whether they did.
     pub(crate) fn set_settings(&mut self, pool: &PoolSpec) -> bool {
         let is_changed =
-            self.settings != pool.service || self.stale_wait != pool.stale_endpoints_wait;
+            self.settings != pool.service || self.stale_endpoints_wait != pool.stale_endpoints_wait;
         self.settings.clone_from(&pool.service);
-        self.stale_wait = pool.stale_endpoints_wait;
+        self.stale_endpoints_wait = pool.stale_endpoints_wait;
         is_changed
     }
 
     /// The desired Services of these Gateways may have changed.
-    pub(crate) fn mark_stale(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {
-        self.stale.extend(gateways);
+    pub(crate) fn mark_outdated(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {
+        self.outdated.extend(gateways);
     }
 
     /// Starts or stops to write. A new leader publishes the Services of all Gateways again.
     pub(crate) fn lead(&mut self, client: Option<Client>) {
-        self.stale.clear();
+        self.outdated.clear();
         self.published.clear();
         self.unread.clear();
         self.must_delete_unowned = false;
@@ -307,7 +307,7 @@ impl GatewayServices {
     /// Publishes the desired Services that changed.
     pub(crate) fn publish(&mut self, planner: &Planner, committed: &RoutingSnapshot) {
         let (mut is_changed, mut has_new_ports) = (false, false);
-        for gateway in std::mem::take(&mut self.stale) {
+        for gateway in std::mem::take(&mut self.outdated) {
             self.unread.remove(&gateway);
             // Its object cannot be read, but its committed entries are served: its Service stays as it is.
             if planner.versions().keeps_gateway(&gateway) {
@@ -491,7 +491,7 @@ impl GatewayServices {
     ) -> Option<(&'a ServiceSettings, Option<Duration>)> {
         let number = planner.allocator().pool_of(gateway).unwrap_or_default();
         if number == PoolNumber::MAIN {
-            return Some((&self.settings, self.stale_wait));
+            return Some((&self.settings, self.stale_endpoints_wait));
         }
         let spec = planner.pool(number)?.spec()?;
         Some((&spec.service, spec.stale_endpoints_wait()))

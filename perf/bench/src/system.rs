@@ -302,9 +302,10 @@ impl System {
     }
 
     pub(crate) fn shards_per_gateway(&self) -> usize {
-        match self.settings.uses_all_shards {
-            true => self.shards_per_pool(),
-            false => self.shards_per_pool().min(2),
+        if self.settings.uses_all_shards {
+            self.shards_per_pool()
+        } else {
+            self.shards_per_pool().min(2)
         }
     }
 

@@ -59,7 +59,7 @@ pub use cluster_state::Served;
 pub use desired::{DesiredService, RequestedAddress};
 pub use failures::FailedWrite;
 pub use observed::{AddressKind, ObservedService, Problem, StatusAddress};
-pub use pool::{Guards, OwnWrites, PodSettings, PoolController, PoolSpec};
+pub use pool::{OwnWrites, PodSettings, PoolController, PoolSpec, Protections};
 pub use routability::service_type;
 pub use service_controller::ServiceController;
 pub use shards::ShardPods;

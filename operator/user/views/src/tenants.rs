@@ -116,8 +116,8 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
     let failed = status
         .iter()
         .flat_map(own_conditions)
-        .filter(|of| of["status"] == "False");
-    let messages = failed.filter_map(|of| Some(of["message"].as_str()?.to_owned()));
+        .filter(|condition| condition["status"] == "False");
+    let messages = failed.filter_map(|condition| Some(condition["message"].as_str()?.to_owned()));
     // The status of a Tenant reports its shortage. A namespace has no status.
     let pools = allocator.pools().filter(|_| status.is_none());
     let shortages = pools.filter_map(|(number, pool)| {

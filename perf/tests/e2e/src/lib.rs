@@ -120,7 +120,7 @@ impl Up {
         let files = fs::read_dir(example(name))
             .unwrap()
             .map(|entry| entry.unwrap().path());
-        let mut up = Self::new(&Vec::from_iter(files), data, variables);
+        let mut up = Self::new(&files.collect::<Vec<_>>(), data, variables);
         up.flags = flags;
         up.run();
         up

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
 use serde::Serialize;
 
-use super::guards::Guards;
+use super::protections::Protections;
 use crate::difference::set_applied_hash;
 use crate::labels::{MAIN_POOL, SHARD_OF};
 
@@ -19,7 +19,7 @@ pub(super) const FINALIZER: &str = "shardway.dev/gateways-exist";
 pub(super) struct Additional {
     pub(super) main: PoolKey,
     pub(super) number: PoolNumber,
-    pub(super) guards: Guards,
+    pub(super) protections: Protections,
 }
 
 impl Additional {

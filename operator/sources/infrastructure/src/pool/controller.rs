@@ -16,7 +16,7 @@ use crate::failures::FailedWrite;
 use crate::labels::{MAIN_POOL, POOL};
 use crate::pool::additional::Additional;
 use crate::pool::events::EventRecorder;
-use crate::pool::guards::Guards;
+use crate::pool::protections::Protections;
 use crate::pool::reconciler::{Inputs, Reconciler, WatchEvent};
 use crate::pool::stateful_set::PodSettings;
 use crate::pool::status::PoolSpec;
@@ -36,7 +36,7 @@ struct Installation {
     settings: PodSettings,
     replica: String,
     pods: watch::Receiver<Option<ShardPods>>,
-    guards: Guards,
+    protections: Protections,
     unlisted: Arc<Unlisted>,
 }
 
@@ -68,35 +68,35 @@ impl PoolController {
             settings,
             replica: replica.to_owned(),
             pods,
-            guards: Guards::default(),
+            protections: Protections::default(),
             unlisted: Arc::default(),
         };
         Self::start_in(installation, pool, None)
     }
 
-    /// Sets the guards of the installation. Call it on the main pool, before any other method.
+    /// Sets the protections of the installation. Call it on the main pool, before any other method.
     #[must_use]
-    pub fn with_guards(mut self, guards: Guards) -> Self {
-        let list = guards.port_list.clone();
-        self.installation.guards = guards;
+    pub fn with_protections(mut self, protections: Protections) -> Self {
+        let list = protections.port_list.clone();
+        self.installation.protections = protections;
         self.with_port_list(list)
     }
 
     /// As [`PoolController::start`], for another pool of the same installation.
     #[must_use]
     pub fn start_additional(&self, name: &str, number: PoolNumber) -> Self {
-        let (main, guards) = (
+        let (main, protections) = (
             self.installation.main_pool.clone(),
-            self.installation.guards.clone(),
+            self.installation.protections.clone(),
         );
         let (pool, list) = (
             PoolKey::new(&main.namespace, name),
-            guards.port_list_of(name),
+            protections.port_list_of(name),
         );
         let additional = Additional {
             main,
             number,
-            guards,
+            protections,
         };
         Self::start_in(self.installation.clone(), pool, Some(additional)).with_port_list(list)
     }
@@ -106,7 +106,7 @@ impl PoolController {
             PortList::start(
                 &self.installation.main_pool.namespace,
                 &name,
-                self.installation.guards.is_port_list_automatic,
+                self.installation.protections.is_port_list_automatic,
                 self.clients.clone(),
                 Arc::clone(&self.installation.unlisted),
             )
@@ -241,13 +241,16 @@ fn start_watches(
     watches.start(namespace, &by_name(&pool.name), WatchEvent::Pool);
     watches.start(namespace, &shards, WatchEvent::StatefulSet);
     watches.start(namespace, &shards, WatchEvent::Service);
-    if let Some(Additional { main, guards, .. }) = additional {
+    if let Some(Additional {
+        main, protections, ..
+    }) = additional
+    {
         let labels = format!("{POOL}={},{MAIN_POOL}={}", pool.name, main.name);
         let ours = ListParams::default().labels(&labels);
-        if guards.has_budgets {
+        if protections.has_budgets {
             watches.start(namespace, &ours, WatchEvent::Budget);
         }
-        if guards.has_policies {
+        if protections.has_policies {
             watches.start(namespace, &ours, WatchEvent::Policy);
         }
     }

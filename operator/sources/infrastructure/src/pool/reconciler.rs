@@ -25,13 +25,13 @@ use crate::failures::FailedWrite;
 use crate::pool::additional::{Additional, FINALIZER, has_finalizer, with_pod_labels};
 use crate::pool::events::EventRecorder;
 use crate::pool::gates::Gates;
-use crate::pool::guards::clients_problem;
 use crate::pool::pods;
+use crate::pool::protections::clients_problem;
 use crate::pool::retries::{Retries, Target};
 use crate::pool::stateful_set::{PodSettings, PoolError, headless_service, stateful_set, template};
 use crate::pool::status::{FAILURES_MAX, Facts, PoolSpec, WriteFacts, replicas, status, target};
 use crate::pool::update_order::{Newest, Update, UpdateOrder};
-use crate::pool::writes::{GuardObjects, apply_changed};
+use crate::pool::writes::{ProtectionObjects, apply_changed};
 use crate::requests::{FIELD_MANAGER, with_timeout};
 use crate::shards::{PoolPods, ShardPods};
 use crate::store::{ObjectRef, ObjectStore};
@@ -77,7 +77,7 @@ pub(super) struct Reconciler {
     pools: ObjectStore<ShardPool>,
     stateful_sets: ObjectStore<StatefulSet>,
     services: ObjectStore<Service>,
-    guards: GuardObjects,
+    protections: ProtectionObjects,
     /// The clients for the list of target ports; `None` while this term must not write the list.
     pub(super) clients: watch::Sender<Option<Clients>>,
     spec: watch::Sender<Option<PoolSpec>>,
@@ -113,7 +113,7 @@ impl Reconciler {
             pools: ObjectStore::new(vec![None]),
             stateful_sets: ObjectStore::new(vec![None]),
             services: ObjectStore::new(vec![None]),
-            guards: GuardObjects::new(),
+            protections: ProtectionObjects::new(),
             clients: watch::Sender::default(),
             spec,
             failing: watch::Sender::default(),
@@ -175,8 +175,8 @@ impl Reconciler {
             WatchEvent::Pool(event) => drop(self.pools.apply(0, *event)),
             WatchEvent::StatefulSet(event) => drop(self.stateful_sets.apply(0, *event)),
             WatchEvent::Service(event) => drop(self.services.apply(0, *event)),
-            WatchEvent::Budget(event) => drop(self.guards.budgets.apply(0, *event)),
-            WatchEvent::Policy(event) => drop(self.guards.policies.apply(0, *event)),
+            WatchEvent::Budget(event) => drop(self.protections.budgets.apply(0, *event)),
+            WatchEvent::Policy(event) => drop(self.protections.policies.apply(0, *event)),
         }
     }
 
@@ -230,7 +230,7 @@ impl Reconciler {
         let is_held = is_in_use && has_finalizer(&pool);
         self.leads_since.get_or_insert_with(Instant::now);
         // First, so that a new pod never lacks its budget, and a restriction waits for nothing.
-        Box::pin(self.apply_guards(client, &pool, is_held)).await;
+        Box::pin(self.apply_protections(client, &pool, is_held)).await;
         let applied = Box::pin(self.apply_shards(client, &pool, &pods, inputs, is_held)).await;
         let update = applied.as_ref().copied().unwrap_or_default();
         // After the StatefulSet, because an open gate lets Kubernetes replace the next pod. Also if it was refused: drains wait for the gates.
@@ -273,18 +273,18 @@ impl Reconciler {
     }
 
     /// Writes the budget and the NetworkPolicies of an additional pool.
-    async fn apply_guards(&mut self, client: &Client, pool: &ShardPool, is_held: bool) {
+    async fn apply_protections(&mut self, client: &Client, pool: &ShardPool, is_held: bool) {
         let mut has_list = true;
         if let Some(additional) = &self.additional {
             let retries = &mut self.retries;
             Box::pin(
-                self.guards
+                self.protections
                     .apply(client, pool, additional, retries, is_held),
             )
             .await;
-            let name = additional.guards.port_list_of(&self.pool.name);
+            let name = additional.protections.port_list_of(&self.pool.name);
             let key = name.map(|name| ObjectRef::new(&self.pool.namespace, &name));
-            let list = key.and_then(|key| self.guards.policies.get(&key));
+            let list = key.and_then(|key| self.protections.policies.get(&key));
             has_list = list.is_some_and(|list| additional.has_created(&list.metadata));
         }
         self.publish_clients(has_list.then(|| Clients::of(&pool.spec.allowed_clients)));
@@ -434,11 +434,12 @@ impl Reconciler {
             .failures
             .iter()
             .map(|message| FailedWrite::new(message));
-        let guards = self
+        let protections = self
             .additional
             .as_ref()
-            .map(|additional| &additional.guards);
-        let of_clients = clients_problem(pool, guards).map(|message| FailedWrite::new(&message));
+            .map(|additional| &additional.protections);
+        let of_clients =
+            clients_problem(pool, protections).map(|message| FailedWrite::new(&message));
         let failed: Vec<FailedWrite> = (of_clients.into_iter())
             .chain(self.retries.failed())
             .chain(of_gateways)

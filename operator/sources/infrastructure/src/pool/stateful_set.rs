@@ -104,7 +104,7 @@ pub(crate) fn stateful_set(
         |partition| json!({"type": "RollingUpdate", "rollingUpdate": {"partition": partition}});
     let strategy = match update {
         Update::Proceed => rolling(0),
-        Update::Hold { partition, .. } | Update::Guard { partition } => rolling(partition),
+        Update::Hold { partition, .. } | Update::KeepBelow { partition } => rolling(partition),
         Update::Repair(_) => json!({"type": "OnDelete"}),
     };
     let set = json!({

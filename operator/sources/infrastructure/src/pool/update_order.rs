@@ -23,7 +23,7 @@ pub(crate) enum Update {
     Hold { partition: i32, down: ShardId },
     /// Keep those below `partition`, because stale EndpointSlices still reach them, or because
     /// Kubernetes would follow `kubectl rollout restart` before the operator could hold it.
-    Guard { partition: i32 },
+    KeepBelow { partition: i32 },
     /// Delete none. The operator deletes the pod of this shard, which then comes back with the new template.
     Repair(ShardId),
 }
@@ -32,12 +32,12 @@ impl Update {
     /// Returns the decision that also keeps the pods below `minimum`.
     pub(super) fn with_partition_at_least(self, minimum: i32) -> Self {
         match self {
-            Self::Proceed if minimum > 0 => Self::Guard { partition: minimum },
+            Self::Proceed if minimum > 0 => Self::KeepBelow { partition: minimum },
             Self::Hold { partition, down } => Self::Hold {
                 partition: partition.max(minimum),
                 down,
             },
-            Self::Guard { partition } => Self::Guard {
+            Self::KeepBelow { partition } => Self::KeepBelow {
                 partition: partition.max(minimum),
             },
             Self::Proceed | Self::Repair(_) => self,
@@ -130,7 +130,7 @@ impl UpdateOrder {
                 partition: above(next),
                 down,
             },
-            (_, Some(down), _, Some(last)) if down < last && is_at_rest => Update::Guard {
+            (_, Some(down), _, Some(last)) if down < last && is_at_rest => Update::KeepBelow {
                 partition: above(last),
             },
             _ => Update::Proceed,
@@ -230,7 +230,7 @@ mod tests {
             (61, "nN", Update::Proceed),
         ];
         let without_update =
-            [0, 900].map(|seconds| (seconds, "-n", Update::Guard { partition: 2 }));
+            [0, 900].map(|seconds| (seconds, "-n", Update::KeepBelow { partition: 2 }));
         for steps in [&crashing[..], &refused, &reverted, &without_update] {
             let mut order = UpdateOrder::default();
             for (seconds, letters, expected) in steps {
@@ -249,7 +249,7 @@ mod tests {
         let next =
             |pods: &PoolPods, newest| UpdateOrder::default().next(pods, 2, newest, Duration::ZERO);
         let mut pods = pods("Nn");
-        assert_eq!(next(&pods, NEWEST), Update::Guard { partition: 2 });
+        assert_eq!(next(&pods, NEWEST), Update::KeepBelow { partition: 2 });
         assert_eq!(next(&pods, restarted), hold(2, 0));
         // Behind a partition, the last pod would come back with the old revision.
         pods.pods.get_mut(&ShardId(1)).unwrap().0.marks.revision = "restarted".into();

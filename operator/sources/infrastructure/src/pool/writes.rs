@@ -12,7 +12,7 @@ use kube::{Client, Resource, ResourceExt};
 use serde::Serialize;
 
 use super::additional::Additional;
-use super::guards;
+use super::protections;
 use super::retries::{Retries, Target};
 use crate::clients::Clients;
 use crate::difference::applied_hash;
@@ -23,12 +23,12 @@ use crate::store::{ObjectRef, ObjectStore};
 /// The existing budget and NetworkPolicies of an additional pool.
 ///
 /// Writes do not wait for the lists: a missing permission then is a failed write in the status.
-pub(super) struct GuardObjects {
+pub(super) struct ProtectionObjects {
     pub(super) budgets: ObjectStore<PodDisruptionBudget>,
     pub(super) policies: ObjectStore<NetworkPolicy>,
 }
 
-impl GuardObjects {
+impl ProtectionObjects {
     pub(super) fn new() -> Self {
         Self {
             budgets: ObjectStore::new(vec![None]),
@@ -47,8 +47,8 @@ impl GuardObjects {
     ) {
         let name = pool.name_any();
         let owner = (name.as_str(), Some(additional));
-        if additional.guards.has_budgets {
-            let mut budget = guards::budget(pool);
+        if additional.protections.has_budgets {
+            let mut budget = protections::budget(pool);
             additional.label_and_detach_if_held(&mut budget, is_held);
             let store = &mut self.budgets;
             Box::pin(apply_changed(
@@ -61,16 +61,19 @@ impl GuardObjects {
             ))
             .await;
         }
-        if !additional.guards.has_policies {
+        if !additional.protections.has_policies {
             return;
         }
         let policy = |name, rules| {
-            let mut policy = guards::policy(pool, name, rules);
+            let mut policy = protections::policy(pool, name, rules);
             additional.label_and_detach_if_held(&mut policy, is_held);
             policy
         };
         let (store, clients) = (&mut self.policies, Clients::of(&pool.spec.allowed_clients));
-        let ranges = policy(guards::ranges_name(&name), guards::ranges(&clients));
+        let ranges = policy(
+            protections::ranges_name(&name),
+            protections::ranges(&clients),
+        );
         let key = ObjectRef::of(&ranges.metadata);
         Box::pin(apply_changed(
             client,
@@ -97,7 +100,7 @@ impl GuardObjects {
             .await;
         }
         // Without rules, as the chart creates that of the main pool. A `PortList` adds them.
-        if let Some(name) = additional.guards.port_list_of(&name) {
+        if let Some(name) = additional.protections.port_list_of(&name) {
             let list = policy(name, None);
             Box::pin(apply_changed(
                 client,
@@ -156,7 +159,9 @@ where
 /// Whether an object was created for the main ShardPool.
 fn is_managed(meta: &ObjectMeta, pool: &str) -> bool {
     let labels = meta.labels.as_ref();
-    let is_labelled = labels.is_some_and(|of| of.get(POOL).is_some_and(|name| name == pool));
+    let is_labelled =
+        labels.is_some_and(|labels| labels.get(POOL).is_some_and(|name| name == pool));
     let mut owners = meta.owner_references.iter().flatten();
-    is_labelled && owners.any(|of| of.kind == api::Kind::ShardPool.name() && of.name == pool)
+    is_labelled
+        && owners.any(|owner| owner.kind == api::Kind::ShardPool.name() && owner.name == pool)
 }

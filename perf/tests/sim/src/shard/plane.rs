@@ -202,12 +202,10 @@ impl shard_proxy_subscribe::Plane for Plane {
     fn usage(&self) -> ShardUsage {
         let served = self.0.lock();
         // The largest port first, so that the set grows once.
-        let ports = BTreeSet::from_iter(
-            served
-                .tables
-                .values()
-                .flat_map(|(_, ports)| ports.iter().copied()),
-        );
+        let tables = served.tables.values();
+        let ports: BTreeSet<_> = tables
+            .flat_map(|(_, ports)| ports.iter().copied())
+            .collect();
         ShardUsage {
             cpu_millis_max: 1000,
             target_ports: ports.into_iter().rev().collect(),

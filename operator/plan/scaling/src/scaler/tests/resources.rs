@@ -298,7 +298,7 @@ fn small_tenants_leave_a_saturated_shard_and_then_stay() {
             site.load(*number, resource, total / crowd.len() as u32);
         }
         site.run(5);
-        assert_eq!(site.scaler.repairs().load, 0, "a spike moves nobody");
+        assert_eq!(site.scaler.repairs().load, 0, "a spike moves no tenant");
         site.run(25);
         let left = crowd
             .iter()

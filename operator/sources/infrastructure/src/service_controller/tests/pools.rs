@@ -3,7 +3,7 @@
 use api::{PoolNumber, ShardId};
 
 use super::*;
-use crate::{Guards, PoolController};
+use crate::{PoolController, Protections};
 
 const SETS: &str = "statefulsets";
 const POOLS: &str = "shardpools";
@@ -34,8 +34,8 @@ async fn settle() {
     tokio::time::sleep(Duration::from_secs(5)).await;
 }
 
-fn all_guards() -> Guards {
-    Guards {
+fn all_protections() -> Protections {
+    Protections {
         has_budgets: true,
         has_policies: true,
         port_list: Some(MAIN_LIST.into()),
@@ -49,14 +49,14 @@ fn office() -> Value {
 
 impl Site {
     async fn additional(spec: Value) -> Self {
-        Self::start(FakeApiServer::new(), "internal", spec, all_guards()).await
+        Self::start(FakeApiServer::new(), "internal", spec, all_protections()).await
     }
 
     async fn start(
         fake: Arc<FakeApiServer>,
         name: &'static str,
         spec: Value,
-        guards: Guards,
+        protections: Protections,
     ) -> Self {
         let metadata = json!({"name": name, "namespace": pool().namespace});
         let (version, kind) = ("shardway.dev/v1alpha1", "ShardPool");
@@ -71,7 +71,7 @@ impl Site {
         );
         let mut controller =
             PoolController::start(&server, pool(), settings, "test", services.pods())
-                .with_guards(guards);
+                .with_protections(protections);
         if name != "default" {
             controller = controller.start_additional(name, PoolNumber(2));
         }
@@ -127,7 +127,7 @@ impl Site {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_additional_pool_has_its_own_numbers_labels_image_and_guards() {
+async fn an_additional_pool_has_its_own_numbers_labels_image_and_protections() {
     let site = Site::additional(json!({"shards": 3, "image": "canary:2"})).await;
     let set = site.fake.get(SETS, SHARDS)["spec"].take();
     assert_eq!([&set["replicas"], &set["ordinals"]["start"]], [3, 2000]);
@@ -204,7 +204,7 @@ async fn the_pool_of_another_installation_is_not_written() {
         SETS,
         json!({"metadata": {"name": SHARDS, "namespace": pool().namespace, "labels": labels}}),
     );
-    let site = Site::start(fake, "internal", json!({}), all_guards()).await;
+    let site = Site::start(fake, "internal", json!({}), all_protections()).await;
     site.set_gateways(1).await;
     assert_eq!(site.fake.writes(), [""; 0]);
     assert!(site.pool.failing_writes()[0].contains("not created by this installation"));
@@ -263,7 +263,13 @@ async fn both_policies_admit_only_the_allowed_clients_and_none_after_a_mistake()
 #[tokio::test(start_paused = true)]
 async fn allowed_clients_without_network_policies_are_reported() {
     let spec = json!({"allowedClients": office()});
-    let site = Site::start(FakeApiServer::new(), "internal", spec, Guards::default()).await;
+    let site = Site::start(
+        FakeApiServer::new(),
+        "internal",
+        spec,
+        Protections::default(),
+    )
+    .await;
     assert!(site.degraded().contains("networkPolicy.enabled"));
     let writes = site.fake.writes().join(" ");
     assert!(
@@ -283,7 +289,7 @@ async fn the_main_pool_reports_allowed_clients_that_the_chart_does_not_enforce()
         fake,
         "default",
         json!({"allowedClients": office()}),
-        all_guards(),
+        all_protections(),
     )
     .await;
     assert_eq!(site.rules(MAIN_LIST)[0]["from"], office());

@@ -28,7 +28,7 @@ const PORT_RANGES: [(i32, i32); 2] = [(2000, 7000), (7003, 32767)];
 
 /// The objects with which an installation protects the shards of its pools.
 #[derive(Debug, Clone, Default)]
-pub struct Guards {
+pub struct Protections {
     /// Whether each additional pool gets a PodDisruptionBudget.
     pub has_budgets: bool,
     /// Whether each additional pool gets NetworkPolicies.
@@ -40,7 +40,7 @@ pub struct Guards {
     pub is_port_list_automatic: bool,
 }
 
-impl Guards {
+impl Protections {
     /// Returns the name of the policy in which an additional pool lists the target ports.
     pub(super) fn port_list_of(&self, pool: &str) -> Option<String> {
         let has_list = self.has_policies && self.port_list.is_some();
@@ -99,16 +99,19 @@ pub(super) fn policy(
     }
 }
 
-/// Returns why `spec.allowedClients` does not have its effect. `guards` is `None` for the main pool.
-pub(super) fn clients_problem(pool: &ShardPool, guards: Option<&Guards>) -> Option<String> {
+/// Returns why `spec.allowedClients` does not have its effect. `protections` is `None` for the main pool.
+pub(super) fn clients_problem(
+    pool: &ShardPool,
+    protections: Option<&Protections>,
+) -> Option<String> {
     let (name, entries) = (pool.name_any(), &pool.spec.allowed_clients);
     let unenforced =
         |fix| format!("spec.allowedClients of ShardPool {name} is not enforced, because {fix}");
-    match guards {
+    match protections {
         None if of_chart(pool) != *entries => Some(unenforced(
             "the chart writes the NetworkPolicy of the main pool; set the same list in the value pool.allowedClients",
         )),
-        Some(guards) if !guards.has_policies && !entries.is_empty() => Some(unenforced(
+        Some(protections) if !protections.has_policies && !entries.is_empty() => Some(unenforced(
             "the installation has no NetworkPolicies; set the value networkPolicy.enabled, or remove the field",
         )),
         None | Some(_) => match Clients::of(entries) {
