@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use api::{GatewayKey, Kind};
+use api::{GatewayKey, Kind, ShardId};
 use api_snapshot::facts::Binding;
 use api_snapshot::{Fact, FactKey, decode};
 use operator_distribute::LostShard;
 use operator_infrastructure::Served;
 use operator_objects::Batch;
-use operator_planner::Location;
+use operator_planner::{Holders, Location};
 
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
@@ -17,6 +17,9 @@ use crate::proposer::Cause;
 /// How long a new leader waits for the first list of EndpointSlices from a fast API server. It may lack the right for a namespace.
 const LIST_TIMEOUT: Duration = Duration::from_secs(10);
 const LIST_INTERVAL: Duration = Duration::from_millis(50);
+/// How long the first leader waits for the shards that serve Gateways outside the pools of their
+/// classes. A shard tries each replica for 3 s.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a shard from a lost history waits for the other shards, whose addresses must not be given away either.
 const GATHER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long such a shard keeps its own tables while objects are unread. The new state lacks these objects.
@@ -72,8 +75,15 @@ impl Pipeline {
         }
         let served = gateways.into_iter().zip(served);
         let served = served.filter_map(|((gateway, _), served)| Some((gateway, location(served?))));
-        self.adopt(served.filter(|(_, of)| !of.shards.is_empty()).collect())
-            .await;
+        let locations = served
+            .filter(|(_, location)| !location.shards.is_empty())
+            .collect();
+        if is_new_history {
+            self.await_hellos(&locations).await;
+        }
+        let hellos = self.distributor.early_hellos();
+        let hellos = hellos.iter().map(|(shard, gateways)| (*shard, &**gateways));
+        self.adopt(locations, &holders(hellos)).await;
         let plan = self
             .planner
             .retire_orphans(&self.state.snapshot_copy(), listed);
@@ -81,6 +91,25 @@ impl Pipeline {
             let cause = Cause::internal("ports of deleted Gateways retired");
             self.proposer.commit(plan.delta, cause, |_| {}).await;
         }
+    }
+
+    /// Waits for the hellos without which a Gateway could not stay at its location.
+    async fn await_hellos(&mut self, locations: &BTreeMap<GatewayKey, Location>) {
+        if locations.is_empty() {
+            return;
+        }
+        self.planner.versions_mut().translate_all();
+        let needed = self
+            .planner
+            .shards_to_confirm(&self.state.snapshot_copy(), locations);
+        for _ in 0..HELLO_TIMEOUT.as_millis() / LIST_INTERVAL.as_millis() {
+            let hellos = self.distributor.early_hellos();
+            if needed.iter().all(|shard| hellos.contains_key(shard)) {
+                return;
+            }
+            tokio::time::sleep(LIST_INTERVAL).await;
+        }
+        tracing::warn!(shards = ?needed, "some shards have not connected; Gateways that they serve outside their pools count as new");
     }
 
     /// Adopts the addresses of shards from a lost history, and lets the distributor answer them. Call it each second.
@@ -111,7 +140,8 @@ impl Pipeline {
         // At once: an empty shard could activate a Gateway at another address.
         if self.admission.adopted != shards {
             self.admission.adopted.clone_from(&shards);
-            if self.adopt(locations).await {
+            let hellos = lost.iter().map(|lost| (lost.shard, &*lost.gateways));
+            if self.adopt(locations, &holders(hellos)).await {
                 self.proposer.request_resync();
             }
         }
@@ -144,12 +174,18 @@ impl Pipeline {
     }
 
     /// Returns whether facts have changed.
-    async fn adopt(&mut self, locations: BTreeMap<GatewayKey, Location>) -> bool {
+    async fn adopt(
+        &mut self,
+        locations: BTreeMap<GatewayKey, Location>,
+        holders: &Holders,
+    ) -> bool {
         if locations.is_empty() {
             return false;
         }
         self.planner.versions_mut().translate_all();
-        let plan = self.planner.adopt(&self.state.snapshot_copy(), locations);
+        let plan = self
+            .planner
+            .adopt(&self.state.snapshot_copy(), locations, holders);
         let cause = Cause::internal("addresses and ports adopted");
         !plan.delta.is_empty()
             && self
@@ -158,6 +194,16 @@ impl Pipeline {
                 .await
                 .is_some()
     }
+}
+
+fn holders<'a>(hellos: impl Iterator<Item = (ShardId, &'a [GatewayKey])>) -> Holders {
+    let mut holders = Holders::new();
+    for (shard, gateways) in hellos {
+        for gateway in gateways {
+            holders.entry(gateway.clone()).or_default().insert(shard);
+        }
+    }
+    holders
 }
 
 fn location(served: Served) -> Location {

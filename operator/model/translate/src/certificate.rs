@@ -10,6 +10,7 @@ use operator_objects::certificate::{self as data, CertificateError, TLS_SECRET};
 use operator_objects::spec::Secret;
 
 use crate::grants::why_missing;
+use crate::problem::Problem;
 
 /// Why a Secret cannot be served as a certificate. The messages never contain its data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -56,6 +57,16 @@ fn parse(key: &CertificateKey, secret: &Secret) -> Result<Certificate, Certifica
 pub(crate) struct Certificates {
     parsed: BTreeMap<CertificateKey, (Arc<Secret>, Arc<Certificate>)>,
     now: Option<Timestamp>,
+    /// The certificates that the listeners of the object in translation cannot have.
+    pub(crate) without_room: BTreeMap<CertificateKey, NoRoom>,
+}
+
+/// Why a tenant has no room for a certificate.
+#[derive(Debug, Clone)]
+pub(crate) struct NoRoom {
+    pub(crate) problem: Problem,
+    /// Whether shards serve a smaller version, which only the committed state has.
+    pub(crate) is_served: bool,
 }
 
 impl Certificates {

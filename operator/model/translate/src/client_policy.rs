@@ -55,6 +55,7 @@ pub(crate) fn apply(
     view: &Index,
     settings: &Settings,
     gateway: &Gateway,
+    pool: Option<&api::PoolName>,
     role: AddressRole,
     listeners: &mut [(ListenerKey, ListenerSpec)],
     siblings: &mut Siblings<'_>,
@@ -70,7 +71,7 @@ pub(crate) fn apply(
     }
     let has_guests =
         role == AddressRole::Front || gateway.allowed_listeners != AllowedNamespaces::None;
-    let mut http3 = Http3Ports::new(view, settings, gateway, has_guests);
+    let mut http3 = Http3Ports::new(view, settings, pool, has_guests);
     let ports = BTreeMap::from_iter(ports.into_iter().map(|(port, own)| {
         let mut own = port_settings(&own);
         http3.decide(port, &mut own, listeners, siblings);

@@ -12,7 +12,7 @@ mod listeners;
 mod telemetry;
 
 use api::condition::{Reason, types};
-use api::{CertificateKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey};
+use api::{CertificateKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, PoolName};
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::tenancy::Sharing;
 use operator_index::Index;
@@ -63,7 +63,7 @@ pub(crate) struct GatewayOutput {
     /// Its `gatewayClassName`, if it is served.
     pub(crate) class: Option<String>,
     /// Its pool; `None` if it must stay in the pool of its committed placement.
-    pub(crate) pool: Option<api::PoolName>,
+    pub(crate) pool: Option<PoolName>,
     /// The ConfigMap with its parameters, even if it does not exist.
     pub(crate) config_map: Option<ObjectKey>,
     /// Its status. [`crate::Translation`] adds the numbers of routes and ListenerSets.
@@ -143,6 +143,11 @@ pub(crate) fn translate_gateway(
         Err(problem) if !can_stay() => Err((problem.clone(), None)),
         Ok(_) | Err(_) => Ok(admission),
     });
+    let served = served.filter(|served| served.is_of(gateway));
+    let pools = Pools {
+        wanted: pool.as_ref().ok(),
+        served,
+    };
     let mut output = match admission {
         Ok(admission) => {
             let gateway = admission.with_generated_name(gateway);
@@ -150,6 +155,7 @@ pub(crate) fn translate_gateway(
                 context,
                 &gateway,
                 &admission,
+                pools,
                 attached_listener_sets,
                 certificates,
                 siblings,
@@ -162,20 +168,12 @@ pub(crate) fn translate_gateway(
             return Some(output);
         }
     };
-    // Without valid settings, its Service would stay that of the former pool.
-    let keeps_service = settings.pool.is_some() && output.infrastructure.is_none();
-    let served = served.filter(|served| served.is_of(gateway));
-    output.pool = served.and_then(|served| served.pool.clone());
-    match pool {
-        Ok(_) if keeps_service && served.is_some() => {}
-        Ok(pool) => output.pool = Some(pool),
-        Err(problem) => {
-            let problem = while_staying(gateway, problem);
-            let generation = gateway.meta.generation;
-            let conditions = &mut output.status.conditions;
-            conditions.retain(|condition| condition.type_ != types::ACCEPTED);
-            conditions.insert(0, Condition::problem(types::ACCEPTED, &problem, generation));
-        }
+    if let Err(problem) = pool {
+        let problem = while_staying(gateway, problem);
+        let generation = gateway.meta.generation;
+        let conditions = &mut output.status.conditions;
+        conditions.retain(|condition| condition.type_ != types::ACCEPTED);
+        conditions.insert(0, Condition::problem(types::ACCEPTED, &problem, generation));
     }
     telemetry::apply(view, settings, key, &mut output);
     let collector = output
@@ -269,19 +267,30 @@ fn gateway_spec(view: &Index, gateway: &Gateway, sharing: Option<Sharing>) -> Ga
     }
 }
 
+/// The pools between which a Gateway must choose.
+#[derive(Clone, Copy)]
+struct Pools<'a> {
+    /// That of its class; `None` if the class is refused.
+    wanted: Option<&'a PoolName>,
+    served: Option<&'a ServedAs>,
+}
+
 fn translate(
     context: ParentContext<'_>,
     gateway: &Gateway,
     admission: &Admission<'_>,
+    pools: Pools<'_>,
     attached_listener_sets: u32,
     cache: &mut Certificates,
     mut siblings: Siblings<'_>,
 ) -> GatewayOutput {
     let ParentContext { view, settings, .. } = context;
     let config_map = config_map(gateway);
+    let current = pools.served.and_then(|served| served.pool.as_ref());
+    let destination = pools.wanted.or(current);
     let requested = admission
         .address_problem(gateway)
-        .map_or_else(|| infrastructure(view, gateway, settings), Err);
+        .map_or_else(|| infrastructure(view, gateway, destination, settings), Err);
     let (mut infrastructure, refused) = match requested {
         Ok(infrastructure) => (Some(infrastructure), None),
         // The Service stays as it is until the ConfigMap is read.
@@ -290,6 +299,9 @@ fn translate(
     };
     // In a cluster, invalid infrastructure affects only the Service: if there is one, its listeners continue to be served.
     let refuses_listeners = infrastructure.is_some() || settings.pool.is_none();
+    // Without valid settings, its Service would stay that of the former pool.
+    let keeps_service = !refuses_listeners && pools.served.is_some();
+    let pool = if keeps_service { current } else { destination };
     let all_refused = refused.as_ref().filter(|_| refuses_listeners);
     let source = ListenerSource {
         owner: ListenerOwner::Gateway,
@@ -302,6 +314,7 @@ fn translate(
         view,
         settings,
         gateway,
+        pool,
         all_refused,
         admission,
     };
@@ -332,7 +345,7 @@ fn translate(
     conditions.extend(
         infrastructure
             .as_mut()
-            .and_then(|requested| restrict(view, gateway, settings, requested)),
+            .and_then(|requested| restrict(view, gateway, pool, settings, requested)),
     );
     GatewayOutput {
         spec: Some(gateway_spec(view, gateway, admission.sharing.clone())),
@@ -346,7 +359,7 @@ fn translate(
         attachable,
         infrastructure,
         class: Some(gateway.class_name.clone()),
-        pool: None,
+        pool: pool.cloned(),
         config_map,
         status: GatewayStatus {
             conditions,

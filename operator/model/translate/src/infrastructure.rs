@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::condition::{Reason, types};
-use api::{Kind, ObjectKey};
+use api::{Kind, ObjectKey, PoolName};
 use api_pool::ServiceSettings;
 use operator_index::Index;
 use operator_objects::spec::{Gateway, GatewayAddress, ObjectRef};
@@ -38,12 +38,16 @@ pub struct GatewayInfrastructure {
 pub(crate) fn infrastructure(
     view: &Index,
     gateway: &Gateway,
+    pool: Option<&PoolName>,
     settings: &Settings,
 ) -> Result<GatewayInfrastructure, Problem> {
     let parameters = match &gateway.parameters_ref {
-        Some(of) => Some(parameters(view, gateway, of, settings).map_err(|text| {
-            Problem::new(Reason::InvalidParameters, text).at("spec.infrastructure.parametersRef")
-        })?),
+        Some(of) => Some(
+            parameters(view, gateway, of, pool, settings).map_err(|text| {
+                Problem::new(Reason::InvalidParameters, text)
+                    .at("spec.infrastructure.parametersRef")
+            })?,
+        ),
         None => None,
     };
     let other = gateway
@@ -79,6 +83,7 @@ pub(crate) fn infrastructure(
 pub(crate) fn restrict(
     view: &Index,
     gateway: &Gateway,
+    pool: Option<&PoolName>,
     settings: &Settings,
     requested: &mut GatewayInfrastructure,
 ) -> Option<Condition> {
@@ -86,9 +91,8 @@ pub(crate) fn restrict(
     let allowed = tenant.allowed_service()?;
     let mut omitted = allowed.restrict_annotations(&mut requested.annotations);
     if let Some(parameters) = &mut requested.parameters {
-        omitted.extend(
-            allowed.restrict_parameters(&pool_settings(view, gateway, settings), parameters),
-        );
+        omitted
+            .extend(allowed.restrict_parameters(&pool_settings(view, pool, settings), parameters));
     }
     if omitted.is_empty() {
         return None;
@@ -118,6 +122,7 @@ fn parameters(
     view: &Index,
     gateway: &Gateway,
     of: &ObjectRef,
+    pool: Option<&PoolName>,
     settings: &Settings,
 ) -> Result<BTreeMap<String, String>, String> {
     let Some(key) = config_map(gateway) else {
@@ -132,7 +137,7 @@ fn parameters(
             "{key} does not exist; create it or remove the reference"
         ));
     };
-    match pool_settings(view, gateway, settings).overridden(&map.data) {
+    match pool_settings(view, pool, settings).overridden(&map.data) {
         Ok(_) => Ok(map.data.clone()),
         Err(error) => Err(format!("{key}: {error}")),
     }
@@ -140,8 +145,8 @@ fn parameters(
 
 /// The pool's settings, which the parameters of a Gateway override. The status of the pool reports invalid settings, so they
 /// are ignored here.
-fn pool_settings(view: &Index, gateway: &Gateway, settings: &Settings) -> ServiceSettings {
-    let pool = crate::pool::pool_object(view, gateway, settings);
+fn pool_settings(view: &Index, pool: Option<&PoolName>, settings: &Settings) -> ServiceSettings {
+    let pool = pool.and_then(|pool| crate::pool::pool_object(view, pool, settings));
     let service = pool.and_then(|pool| pool.spec.get("service")).cloned();
     service
         .and_then(|service| serde_json::from_value(service).ok())

@@ -231,6 +231,10 @@ impl CertificateResolver<'_> {
             listener.unread.push(Problem::new(Reason::Pending, message));
             return Ok(());
         }
+        if let Some(no_room) = self.cache.without_room.get(&key) {
+            listener.has_lost_secret |= no_room.is_served;
+            return Err(no_room.problem.clone());
+        }
         listener.has_lost_secret |=
             self.view.secret(&key).is_none() && self.view.rejected(&object).is_some();
         let gateway = self

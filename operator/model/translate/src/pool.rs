@@ -24,24 +24,39 @@ pub struct ServedAs {
     /// A Gateway that is created again is a new one.
     uid: String,
     front: Option<GatewayKey>,
-    generation: i64,
+    /// `None` if it is not known, because the state is lost.
+    generation: Option<i64>,
     /// `None` if it is not known, because the committed entry lacks it.
     class: Option<String>,
-    /// `None` if only its committed placement tells.
+    /// `None` if it is not known. Its placement then decides.
     pub(crate) pool: Option<PoolName>,
 }
 
 impl ServedAs {
-    /// Reads the committed entry of a Gateway.
-    pub fn committed(spec: &GatewaySpec) -> Self {
-        Self::of(spec, None, None)
+    /// Reads the committed entry of a Gateway. `pool` is that of its committed placement.
+    pub fn committed(spec: &GatewaySpec, pool: Option<PoolName>) -> Self {
+        Self::of(spec, None, pool)
+    }
+
+    /// Describes a Gateway that shards of `pool` serve from a lost state. Its former class is
+    /// unknown. It counts as a member of a shared address only if its tenant may join that address.
+    pub fn adopted(view: &Index, gateway: &Gateway, pool: PoolName, has_ports: bool) -> Self {
+        let class = view.class(&gateway.class_name);
+        let is_member = !has_ports && check_tenant(view, gateway).is_ok();
+        Self {
+            uid: gateway.meta.uid.clone(),
+            front: class.and_then(|class| class.front()).filter(|_| is_member),
+            generation: None,
+            class: None,
+            pool: Some(pool),
+        }
     }
 
     pub(crate) fn of(spec: &GatewaySpec, class: Option<String>, pool: Option<PoolName>) -> Self {
         Self {
             uid: spec.uid.clone(),
             front: spec.sharing.as_ref().and_then(Sharing::front).cloned(),
-            generation: spec.generation,
+            generation: Some(spec.generation),
             class,
             pool,
         }
@@ -54,7 +69,7 @@ impl ServedAs {
             front: view
                 .class(&gateway.class_name)
                 .and_then(|class| class.front()),
-            generation: gateway.meta.generation,
+            generation: Some(gateway.meta.generation),
             class: Some(gateway.class_name.clone()),
             pool: None,
         }
@@ -78,7 +93,7 @@ impl ServedAs {
             Some(class) => is_other_class_with_policies(class),
             // The former class is unknown. With the same generation, it is the present one.
             // Otherwise, it can be any class.
-            None if self.generation == gateway.meta.generation => false,
+            None if self.generation == Some(gateway.meta.generation) => false,
             None => view
                 .classes()
                 .any(|(class, _)| is_other_class_with_policies(class)),
@@ -116,6 +131,18 @@ pub(crate) fn pool_of_gateway(
     class: &GatewayClass,
     settings: &Settings,
 ) -> Result<PoolName, Problem> {
+    check_tenant(view, gateway)?;
+    pool_of_class(view, class, settings).map_err(|problem| {
+        let message = format!(
+            "GatewayClass {} is not accepted: {problem}",
+            gateway.class_name
+        );
+        Problem::new(Reason::InvalidParameters, message)
+    })
+}
+
+/// Checks that the tenant of a Gateway may use its class.
+fn check_tenant(view: &Index, gateway: &Gateway) -> Result<(), Problem> {
     let name = &gateway.class_name;
     let tenant = TenantSettings::of(view, &view.tenant_of(&gateway.meta.namespace));
     if let Some(allowed) = tenant
@@ -137,10 +164,7 @@ pub(crate) fn pool_of_gateway(
         );
         return Err(Problem::new(Reason::NotAllowed, message).at("spec.gatewayClassName"));
     }
-    pool_of_class(view, class, settings).map_err(|problem| {
-        let message = format!("GatewayClass {name} is not accepted: {problem}");
-        Problem::new(Reason::InvalidParameters, message)
-    })
+    Ok(())
 }
 
 /// Returns the pool of a class. A class with a shared address has the pool of its front.
@@ -248,23 +272,16 @@ pub fn main_pool(view: &Index, settings: &Settings) -> PoolKey {
         )
 }
 
-/// Returns the ShardPool of a Gateway in a cluster, also if its tenant may not use it.
+/// Returns the ShardPool of a pool in a cluster, also while it is being deleted.
 pub(crate) fn pool_object<'v>(
     view: &'v Index,
-    gateway: &Gateway,
+    pool: &PoolName,
     settings: &Settings,
 ) -> Option<&'v ShardPool> {
     let main = settings.pool.as_ref()?;
-    let class = view.class(&gateway.class_name)?;
-    let class = match class.front() {
-        Some(front) => Front::of(view, &front, settings).ok()?.class,
-        None => class,
+    let object = match pool {
+        PoolName::Main => view.pool(main),
+        PoolName::Additional(name) => view.pool(&PoolKey::new(&main.namespace, name)),
     };
-    // A pool that is being deleted still serves.
-    let name = class
-        .parameters_ref
-        .as_ref()
-        .map_or(main.name.as_str(), |reference| &reference.name);
-    view.pool(&PoolKey::new(&main.namespace, name))
-        .map(AsRef::as_ref)
+    object.map(AsRef::as_ref)
 }

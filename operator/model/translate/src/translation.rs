@@ -302,6 +302,7 @@ impl Translation {
         self.compare_listeners(&mut update);
         self.close_dropped_rules(view, &mut update);
         self.enforce_budgets(view, &mut update);
+        self.update_closed_hosts(view, &mut update);
         if !(dirty.hostnames.is_empty() && dirty.namespaces.is_empty()) {
             let shared = self
                 .gateways
@@ -334,12 +335,13 @@ impl Translation {
             self.trust_bundles.refresh(key);
         }
         let policy_data = self.finish_policy_data(view, &parsed);
+        let trust_bundles = self.finish_trust_bundles(view);
         self.finish_sizes(view, &policy_data, &update);
         Changes {
             gateways: gateway_changes(update.entries, update.removed),
             backends,
             certificates: self.finish_certificates(),
-            trust_bundles: self.finish_trust_bundles(view),
+            trust_bundles,
             policy_data,
             reservations: std::mem::take(&mut self.unowned_names.reservations.changes),
             statuses: update.statuses,

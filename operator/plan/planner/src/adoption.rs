@@ -2,6 +2,9 @@
 //!
 //! That happens after the operator has lost its state, or a part of it. Adoption only writes facts, as if an earlier leader had committed
 //! them.
+//!
+//! A tenant can write EndpointSlices, so they must not take a Gateway to another pool than that of
+//! its class. It stays in such a pool only on shards that have it already, and moves from there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,12 +15,12 @@ use api_snapshot::facts::{Binding, Placement, PortOwner};
 use api_snapshot::tenancy::{PoolFact, TenantFact};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
 use operator_placement::AddressRequest;
-use operator_translate::TenantSettings;
+use operator_translate::{ServedAs, TenantSettings};
 
 use crate::delta;
 use crate::plan::Plan;
 use crate::planner::Planner;
-use operator_versions::committed_fact;
+use operator_versions::{committed_fact, pool_names};
 
 /// For each tenant and shard. A tenant can write slices, and must not exhaust the range with them.
 const ORPHANS_MAX: usize = 1024;
@@ -31,12 +34,23 @@ pub struct Location {
     pub bindings: BTreeMap<PortKey, Binding>,
 }
 
+/// The shards that have each Gateway, according to their own hellos.
+pub type Holders = BTreeMap<GatewayKey, BTreeSet<ShardId>>;
+
 /// What only one Gateway can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Claim {
     Address(IpAddr),
     PublicPort(IpAddr, PortKey),
     TargetPort(ShardId, u16),
+}
+
+/// Where Gateways are served outside the pools of their classes.
+struct OtherPools {
+    /// The pool of each Gateway that has not reached that of its class.
+    staying: BTreeMap<GatewayKey, PoolName>,
+    /// The shards that each Gateway has outside its pool.
+    leaving: BTreeMap<GatewayKey, Vec<ShardId>>,
 }
 
 /// A placement with its bindings.
@@ -60,14 +74,43 @@ impl Planner {
         self.adopted.contains(gateway)
     }
 
+    /// The shards whose hellos [`Planner::adopt`] needs, because a location is outside the pool of
+    /// its Gateway's class. The translation must be complete.
+    pub fn shards_to_confirm(
+        &self,
+        committed: &RoutingSnapshot,
+        locations: &BTreeMap<GatewayKey, Location>,
+    ) -> BTreeSet<ShardId> {
+        let disputed = locations.iter().filter(|(gateway, location)| {
+            let pool = self.wanted_pool(committed, gateway);
+            self.can_adopt(committed, gateway)
+                && location
+                    .shards
+                    .iter()
+                    .any(|shard| Some(shard.pool()) != pool)
+        });
+        disputed
+            .flat_map(|(_, location)| &location.shards)
+            .copied()
+            .collect()
+    }
+
     /// Plans the facts for Gateways that are served at these locations. An active Gateway that still exists keeps what it has; others lose what
     /// an adopted one needs. The translation must be complete. Call [`Planner::restore`] after the commit. Cost: O(facts).
     pub fn adopt(
         &mut self,
         committed: &RoutingSnapshot,
-        locations: BTreeMap<GatewayKey, Location>,
+        mut locations: BTreeMap<GatewayKey, Location>,
+        holders: &Holders,
     ) -> Plan {
         let mut allocations = allocations(committed);
+        locations.retain(|gateway, _| self.can_adopt(committed, gateway));
+        let OtherPools {
+            mut staying,
+            mut leaving,
+        } = self.choose_pools(committed, &allocations, holders, &mut locations);
+        self.add_members(committed, holders, &mut locations, &mut staying);
+        let assumed = self.assume_staying(committed, &locations, staying);
         let holds = |key: &GatewayKey| {
             is_active(committed, key) && self.versions.translation().gateway_status(key).is_some()
         };
@@ -76,37 +119,26 @@ impl Planner {
         let (mut plan, mut adopted) = (Plan::default(), BTreeSet::new());
         let mut tenants: BTreeMap<TenantId, BTreeMap<PoolNumber, Vec<ShardId>>> = BTreeMap::new();
         let mut used_shards = BTreeSet::new();
-        for (gateway, mut location) in locations {
-            // A tenant can write slices, and must not reach another pool with them.
-            let pool = self
-                .translation()
-                .pool(&gateway)
-                .and_then(|name| match name {
-                    PoolName::Main => Some(PoolNumber::MAIN),
-                    PoolName::Additional(name) => Some(committed.additional_pool(name)?.number),
-                });
-            location.shards.retain(|shard| Some(shard.pool()) == pool);
-            if is_active(committed, &gateway)
-                || location.shards.is_empty()
-                || self
-                    .versions
-                    .translation()
-                    .gateway_status(&gateway)
-                    .is_none()
-            {
+        for (gateway, location) in locations {
+            let Some(pool) = location.shards.first().map(|shard| shard.pool()) else {
+                continue;
+            };
+            // With a refused class, it may not be able to stay.
+            if assumed.contains(&gateway) && self.translation().served_as(&gateway).is_none() {
                 continue;
             }
-            let allocation = self.allocation_at(&gateway, location, allocations.get(&gateway));
+            let mut allocation = self.allocation_at(&gateway, location, allocations.get(&gateway));
+            allocation.0.leaving = leaving.remove(&gateway).unwrap_or_default();
             if claims(&allocation).any(|claim| taken.contains(&claim)) {
                 continue;
             }
             taken.extend(claims(&allocation));
-            used_shards.extend(allocation.0.shards.iter().copied());
+            used_shards.extend(allocation.0.all_shards());
             let tenant = self.versions.translation().tenant(&gateway);
             if self.translation().sharing(&gateway).is_none() || self.is_sharded_member(&gateway) {
                 let pools = tenants.entry(tenant).or_default();
                 pools
-                    .entry(pool.unwrap_or_default())
+                    .entry(pool)
                     .or_insert_with(|| allocation.0.shards.clone());
             }
             replace(
@@ -133,7 +165,116 @@ impl Planner {
         used_shards.retain(|shard| shard.pool() == PoolNumber::MAIN);
         self.adopt_pool(committed, &used_shards, &mut plan);
         self.adopted.extend(adopted);
+        if !assumed.is_subset(&self.adopted) {
+            self.versions.retain_assumed(&self.adopted);
+            let rest = self.versions.assumed_served().clone();
+            self.versions.assume_served(committed, rest);
+        }
         plan
+    }
+
+    fn can_adopt(&self, committed: &RoutingSnapshot, gateway: &GatewayKey) -> bool {
+        !is_active(committed, gateway) && self.translation().gateway_status(gateway).is_some()
+    }
+
+    /// `None` if the class of a Gateway is refused, or its pool has no number yet.
+    fn wanted_pool(&self, committed: &RoutingSnapshot, gateway: &GatewayKey) -> Option<PoolNumber> {
+        match self.translation().pool(gateway)? {
+            PoolName::Main => Some(PoolNumber::MAIN),
+            PoolName::Additional(name) => Some(committed.additional_pool(name)?.number),
+        }
+    }
+
+    /// Reduces each location to the shards of one pool.
+    fn choose_pools(
+        &self,
+        committed: &RoutingSnapshot,
+        allocations: &BTreeMap<GatewayKey, Allocation>,
+        holders: &Holders,
+        locations: &mut BTreeMap<GatewayKey, Location>,
+    ) -> OtherPools {
+        let pools = pool_names(committed);
+        let is_holder = |gateway: &GatewayKey, shard: &ShardId| {
+            let placed = allocations.get(gateway);
+            pools.contains_key(&shard.pool())
+                && (holders
+                    .get(gateway)
+                    .is_some_and(|shards| shards.contains(shard))
+                    || placed.is_some_and(|(placement, _)| placement.all_shards().contains(shard)))
+        };
+        let mut leaving = BTreeMap::new();
+        let mut staying = BTreeMap::new();
+        for (gateway, location) in locations {
+            let wanted = self.wanted_pool(committed, gateway);
+            let held = location
+                .shards
+                .iter()
+                .copied()
+                .filter(|shard| is_holder(gateway, shard));
+            let held: Vec<ShardId> = held.collect();
+            // A move that has reached the wanted pool continues there.
+            let has_arrived = held.iter().any(|shard| Some(shard.pool()) == wanted);
+            let pool = held
+                .first()
+                .filter(|_| !has_arrived)
+                .map(|shard| shard.pool())
+                .or(wanted);
+            location.shards.retain(|shard| {
+                Some(shard.pool()) == pool && (pool == wanted || held.contains(shard))
+            });
+            let others = held.into_iter().filter(|shard| Some(shard.pool()) != pool);
+            leaving.insert(gateway.clone(), others.collect::<Vec<_>>());
+            if let Some(pool) = pool.filter(|_| pool != wanted) {
+                staying.insert(gateway.clone(), pools[&pool].clone());
+            }
+        }
+        OtherPools { staying, leaving }
+    }
+
+    /// Lets the members of the `staying` fronts stay too. They have no ports, and so no location.
+    fn add_members(
+        &self,
+        committed: &RoutingSnapshot,
+        holders: &Holders,
+        locations: &mut BTreeMap<GatewayKey, Location>,
+        staying: &mut BTreeMap<GatewayKey, PoolName>,
+    ) {
+        let index = self.index();
+        let members = holders.iter().filter_map(|(member, shards)| {
+            let front = index.class(&index.gateway(member)?.class_name)?.front()?;
+            let pool = staying.get(&front)?.clone();
+            let shards = shards & &locations.get(&front)?.shards;
+            let is_new = !locations.contains_key(member) && self.can_adopt(committed, member);
+            (is_new && !shards.is_empty()).then(|| (member.clone(), shards, pool))
+        });
+        for (member, shards, pool) in members.collect::<Vec<_>>() {
+            let bindings = BTreeMap::new();
+            locations.insert(member.clone(), Location { shards, bindings });
+            staying.insert(member, pool);
+        }
+    }
+
+    /// Translates these Gateways as ones that are served in these pools, and returns them.
+    fn assume_staying(
+        &mut self,
+        committed: &RoutingSnapshot,
+        locations: &BTreeMap<GatewayKey, Location>,
+        staying: BTreeMap<GatewayKey, PoolName>,
+    ) -> BTreeSet<GatewayKey> {
+        let keys: BTreeSet<GatewayKey> = staying.keys().cloned().collect();
+        if keys.is_empty() {
+            return keys;
+        }
+        self.versions.retain_assumed(&self.adopted);
+        let mut all = self.versions.assumed_served().clone();
+        all.extend(staying.into_iter().filter_map(|(key, pool)| {
+            let has_ports = !locations.get(&key)?.bindings.is_empty();
+            let served =
+                ServedAs::adopted(self.index(), self.index().gateway(&key)?, pool, has_ports);
+            Some((key, served))
+        }));
+        self.versions.assume_served(committed, all);
+        keys
     }
 
     /// Retires the ports that the slices of deleted Gateways still list, and that the state has forgotten. Otherwise, their clients could

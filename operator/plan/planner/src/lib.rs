@@ -43,7 +43,7 @@ mod tenant_facts;
 mod tenant_status;
 mod usage;
 
-pub use adoption::Location;
+pub use adoption::{Holders, Location};
 pub use delta::routes_of;
 pub use excluded_ports::{ExcludedPorts, Unavailable};
 pub use intake::Intake;

@@ -1,10 +1,10 @@
 //! Plans what follows from the ShardPool and from the reports of shards. `operator-scaling` decides; this turns decisions into plans.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::wake::{Wake, WakeAction, Workload};
-use api::{BackendKey, GatewayKey, TenantId};
+use api::{BackendKey, GatewayKey, ShardId, TenantId};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::usage::UNDIVIDED_BUDGET;
 use operator_index::{Index, ServiceKey};
@@ -167,12 +167,25 @@ impl Planner {
             .collect()
     }
 
-    /// The workloads that are idle, or did not start in time. Call it each second. Cost: O(backends that scale to zero).
+    /// The workloads that are idle, or did not start in time. Call it each second. Cost: O(backends that scale to zero);
+    /// while a shard is silent, also O(Gateways + routes of these backends).
     pub fn check_workloads(
         &mut self,
         now: Duration,
         reports: &ShardReports,
     ) -> Vec<(Workload, WakeAction)> {
+        let unreported = self.gateways_on_silent_shards(reports);
+        let (versions, translation) = (&self.versions, self.versions.translation());
+        // The translation does not know the backends of a Gateway that cannot be read.
+        let is_unknown = unreported.iter().any(|key| versions.keeps_gateway(key));
+        let is_reported = |backend: &BackendKey| {
+            unreported.is_empty()
+                || !is_unknown
+                    && !translation.is_kept_backend(backend)
+                    && translation
+                        .gateways_using(versions.index(), backend)
+                        .is_disjoint(&unreported)
+        };
         let backends = self
             .versions
             .translation()
@@ -187,17 +200,38 @@ impl Planner {
                     .is_empty();
                 Some((key, wake_of(self.versions.index(), key)?, has_endpoint))
             });
+        self.tenancy
+            .sleepers
+            .check(now, backends, reports, is_reported)
+    }
+
+    /// The Gateways with a usable shard that has not reported.
+    fn gateways_on_silent_shards(&self, reports: &ShardReports) -> BTreeSet<GatewayKey> {
         let running = self
             .pools()
             .filter(|(_, pool)| pool.size().is_none_or(|size| size.shards > 0));
-        let is_complete = running
+        let silent: BTreeSet<&ShardId> = running
             .filter_map(|(number, _)| self.allocator.pool(number))
-            .filter(|pool| pool.gateways() > 0)
             .flat_map(Assignments::usable)
-            .all(|shard| reports.contains_key(shard));
-        self.tenancy
-            .sleepers
-            .check(now, backends, reports, is_complete)
+            .filter(|shard| !reports.contains_key(shard))
+            .collect();
+        if silent.is_empty() {
+            return BTreeSet::new();
+        }
+        let is_affected = |gateway: &&GatewayKey| {
+            let placement = self.allocator.placement(gateway);
+            placement.is_some_and(|placement| {
+                placement
+                    .all_shards()
+                    .iter()
+                    .any(|shard| silent.contains(shard))
+            })
+        };
+        self.allocator
+            .gateways()
+            .filter(is_affected)
+            .cloned()
+            .collect()
     }
 }
 

@@ -574,6 +574,7 @@ impl Planner {
         self.restore_pools(committed);
         self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
+        self.versions.retain_assumed(&self.adopted);
         self.versions.restore(committed);
         if !self.adopted.is_empty() {
             self.versions.admit_all_sizes();

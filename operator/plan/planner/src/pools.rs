@@ -118,16 +118,7 @@ impl Planner {
                 rebalance: spec.as_ref().and_then(|spec| spec.rebalance),
                 shards_per_gateway: spec.map_or(size, |spec| Sizing::of(&spec).shards_per_gateway),
             };
-            let pool = AdditionalPool {
-                number: shard.pool(),
-                state,
-                dedicated: Vec::new(),
-            };
-            plan.put(
-                committed,
-                &FactKey::AdditionalPool(name),
-                &Fact::AdditionalPool(pool),
-            );
+            put_additional(committed, name, shard.pool(), state, Vec::new(), &mut plan);
         }
         plan
     }
@@ -177,24 +168,32 @@ impl Planner {
                 self.tenancy.left_closed_pools.extend(changed);
                 self.allocator.remove_pool(number);
                 self.pools.open.remove(&number);
-                self.set_delay_of(number, None);
+                self.update_delays(number);
                 self.pools.closed.push(name);
             }
         }
-        let is_staged = |(_, pool): &(_, &Pool)| {
-            pool.name.is_some()
-                && pool
-                    .sizing()
-                    .is_some_and(|sizing| sizing.rollout == RolloutMode::Staged)
+        self.sync_staged_tenants();
+    }
+
+    /// Cost: O(tenants in additional pools that stage their changes).
+    fn sync_staged_tenants(&mut self) {
+        let is_staged = |pool: &Pool| {
+            let rollout = pool.sizing().map(|sizing| sizing.rollout);
+            pool.name.is_some() && rollout == Some(RolloutMode::Staged)
         };
-        let staged = self
-            .pools()
-            .filter(is_staged)
-            .filter_map(|(number, _)| self.allocator.pool(number));
-        let tenants = staged
-            .flat_map(|pool| pool.tenants().keys().cloned())
-            .collect();
-        self.versions.set_staged_tenants(tenants);
+        let pools = self.pools.open.iter().filter(|(_, pool)| is_staged(pool));
+        let pools = pools.filter_map(|(number, _)| self.allocator.pool(*number));
+        let staged = self.versions.staged_tenants_mut();
+        staged.retain(|tenant| {
+            pools
+                .clone()
+                .any(|pool| pool.tenants().contains_key(tenant))
+        });
+        for tenant in pools.flat_map(|pool| pool.tenants().keys()) {
+            if !staged.contains(tenant) {
+                staged.insert(tenant.clone());
+            }
+        }
     }
 
     /// Plans the facts of all pools.
@@ -203,13 +202,14 @@ impl Planner {
             let number = self.pools.numbers[&name];
             if self.pool(number).is_none() {
                 // A fact without usable shards marks a closed pool, and keeps its number reserved.
-                let (state, dedicated) = Default::default();
-                let fact = Fact::AdditionalPool(AdditionalPool {
+                put_additional(
+                    committed,
+                    name,
                     number,
-                    state,
-                    dedicated,
-                });
-                plan.put(committed, &FactKey::AdditionalPool(name), &fact);
+                    PoolFact::default(),
+                    Vec::new(),
+                    plan,
+                );
             }
         }
         for (number, pool) in self.pools() {
@@ -219,12 +219,7 @@ impl Planner {
             let state = pool.scaler.fact(assignments);
             if let Some(name) = &pool.name {
                 let dedicated = assignments.dedicated().iter().copied().collect();
-                let fact = Fact::AdditionalPool(AdditionalPool {
-                    number,
-                    state,
-                    dedicated,
-                });
-                plan.put(committed, &FactKey::AdditionalPool(name.clone()), &fact);
+                put_additional(committed, name.clone(), number, state, dedicated, plan);
             } else if pool.size().is_some() {
                 plan.put(committed, &FactKey::Pool, &Fact::Pool(state));
             }
@@ -311,13 +306,17 @@ impl Planner {
         pool.sizing = Some(sizing);
     }
 
-    /// A move can concern two pools, so the longest delay applies to all moves.
     fn set_delay_of(&mut self, number: PoolNumber, delay: Option<Duration>) {
         if let Some(pool) = self.pools.open.get_mut(&number) {
             pool.load_balancer_delay = delay;
         }
+        self.update_delays(number);
+    }
+
+    /// A move can concern two pools, so the longest delay applies to all moves.
+    fn update_delays(&mut self, changed: PoolNumber) {
         // Without a cluster there are no load balancers, so additional pools change no delay.
-        if self.translation().settings().pool.is_none() && number != PoolNumber::MAIN {
+        if self.translation().settings().pool.is_none() && changed != PoolNumber::MAIN {
             return;
         }
         let delays = self
@@ -333,6 +332,26 @@ impl Planner {
             delays.max().flatten(),
         );
     }
+}
+
+fn put_additional(
+    committed: &RoutingSnapshot,
+    name: Name,
+    number: PoolNumber,
+    state: PoolFact,
+    dedicated: Vec<ShardId>,
+    plan: &mut Plan,
+) {
+    let pool = AdditionalPool {
+        number,
+        state,
+        dedicated,
+    };
+    plan.put(
+        committed,
+        &FactKey::AdditionalPool(name),
+        &Fact::AdditionalPool(pool),
+    );
 }
 
 fn key_of(pool: &ShardPool) -> PoolKey {

@@ -47,17 +47,16 @@ impl Sleepers {
     }
 
     /// Finds idle workloads, and those that did not start in time. Call it each second. `backends` are all that can scale to zero, each with
-    /// whether it has an endpoint. `is_complete`: all shards with Gateways have reported.
+    /// whether it has an endpoint. `is_reported`: all shards that can serve a backend have reported.
     pub fn check<'a>(
         &mut self,
         now: Duration,
         backends: impl Iterator<Item = (&'a BackendKey, &'a Wake, bool)>,
         reports: &ShardReports,
-        is_complete: bool,
+        is_reported: impl Fn(&BackendKey) -> bool,
     ) -> Vec<(Workload, WakeAction)> {
         let has_gap = has_gap(&mut self.last_call, now);
-        let is_certain =
-            is_complete && !has_gap && reports.values().all(|report| report.awake.len() < LIST_MAX);
+        let is_certain = !has_gap && reports.values().all(|report| report.awake.len() < LIST_MAX);
         let used: BTreeSet<&BackendKey> = reports
             .values()
             .flat_map(|report| report.awake.iter().chain(&report.waking))
@@ -67,7 +66,10 @@ impl Sleepers {
         let mut workloads: BTreeMap<&Workload, (Option<Duration>, bool)> = BTreeMap::new();
         for (backend, wake, has_endpoint) in backends {
             let idle_max = wake.idle.filter(|_| {
-                is_certain && !used.contains(backend) && !truncated.contains(&backend.namespace)
+                is_certain
+                    && !used.contains(backend)
+                    && !truncated.contains(&backend.namespace)
+                    && is_reported(backend)
             });
             let (longest_idle, is_running) =
                 workloads.entry(&wake.workload).or_insert((idle_max, false));
@@ -157,12 +159,9 @@ mod tests {
             let backends = keys
                 .iter()
                 .map(|key| (key, &wake, (40..265).contains(&second)));
-            let due = sleepers.check(
-                at(second),
-                backends,
-                &reports.into(),
-                !(150..200).contains(&second),
-            );
+            let due = sleepers.check(at(second), backends, &reports.into(), |_| {
+                !(150..200).contains(&second)
+            });
             actions.extend(due.into_iter().map(|(_, action)| (second, action)));
         }
         assert_eq!(
@@ -177,7 +176,7 @@ mod tests {
                 at(*second),
                 [(&keys[0], &wake, false)].into_iter(),
                 &ShardReports::new(),
-                true,
+                |_| true,
             );
             due.iter().any(|(_, action)| *action == WakeAction::Sleep)
         });

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ingress::{DERIVED_GATEWAY_UID, is_derived_name};
-use api::{GatewayKey, ListenerKey, ListenerOwner, TenantId};
+use api::{GatewayKey, ListenerKey, ListenerOwner, PoolName, PoolNumber, TenantId};
 use api_snapshot::config::{GatewaySpec, ListenerSpec};
 use api_snapshot::tenancy::Reservation;
 use api_snapshot::{
@@ -15,7 +15,7 @@ use operator_objects::spec::Object;
 use operator_translate::status::gateway_object;
 use operator_translate::{ANY_HOST, AdmittedListeners, NameHolder, QuotaObject, ServedAs};
 
-use crate::kept::committed_gateway;
+use crate::kept::{committed_fact, committed_gateway};
 use crate::specs::committed_version;
 use crate::versions::Versions;
 
@@ -32,10 +32,43 @@ impl Versions {
         let translation = &mut self.translation;
         translation.restore_quotas(&self.index, taken.objects, taken.hosts);
         translation.restore_sizes(&self.index, committed);
-        translation.restore_served(taken.served);
         translation.restore_hostnames(taken.hostnames);
         translation.restore_name_holders(taken.holders);
         translation.restore_reservations(taken.reservations);
+        self.restore_served(committed);
+    }
+
+    /// Translates all Gateways as if the state had these too, because shards serve them from a lost
+    /// one. That holds until the next call, and after [`Versions::restore`].
+    pub fn assume_served(
+        &mut self,
+        committed: &RoutingSnapshot,
+        adopted: BTreeMap<GatewayKey, ServedAs>,
+    ) {
+        self.adopted = adopted;
+        self.restore_served(committed);
+        self.translate_all();
+    }
+
+    /// The Gateways of [`Versions::assume_served`].
+    pub fn assumed_served(&self) -> &BTreeMap<GatewayKey, ServedAs> {
+        &self.adopted
+    }
+
+    /// Ends the effect of [`Versions::assume_served`] for the Gateways that are not in `adopted`.
+    pub fn retain_assumed(&mut self, adopted: &BTreeSet<GatewayKey>) {
+        self.adopted.retain(|gateway, _| adopted.contains(gateway));
+    }
+
+    fn restore_served(&mut self, committed: &RoutingSnapshot) {
+        let pools = pool_names(committed);
+        let mut served = self.adopted.clone();
+        served.extend(live_gateways(committed).filter_map(|(key, _)| {
+            let spec = committed_gateway(committed, key)?;
+            let pool = committed_pool(committed, key).and_then(|number| pools.get(&number));
+            Some((key.clone(), ServedAs::committed(&spec, pool.cloned())))
+        }));
+        self.translation.restore_served(served);
     }
 
     /// The objects whose committed entries stay while something cannot be read. Cost, if there is such a thing: O(admitted objects).
@@ -70,7 +103,6 @@ struct Taken {
     /// The Gateways of Ingresses, with their tenants.
     hosts: BTreeMap<GatewayKey, TenantId>,
     hostnames: BTreeMap<(GatewayKey, ListenerOwner), BTreeSet<String>>,
-    served: BTreeMap<GatewayKey, ServedAs>,
     holders: BTreeMap<String, NameHolder>,
     reservations: BTreeMap<String, Reservation>,
 }
@@ -84,10 +116,6 @@ impl Taken {
         chain: &GatewayChain,
     ) {
         let spec = committed_gateway(committed, gateway);
-        let served = spec
-            .as_ref()
-            .map(|spec| (gateway.clone(), ServedAs::committed(spec)));
-        self.served.extend(served);
         self.objects
             .entry(QuotaObject::Gateway(gateway.clone()))
             .or_default();
@@ -169,6 +197,27 @@ fn is_successor(index: &Index, committed: &RoutingSnapshot, key: &GatewayKey) ->
             _ => index.gateway_with_host_rights(key).is_some(),
         }
     })
+}
+
+/// Returns the committed pools that are not closed.
+pub fn pool_names(committed: &RoutingSnapshot) -> BTreeMap<PoolNumber, PoolName> {
+    let additional = committed.additional_pools().into_iter();
+    additional
+        .filter(|(_, pool)| !pool.state.usable.is_empty())
+        .map(|(name, pool)| (pool.number, PoolName::Additional(name)))
+        .chain([(PoolNumber::MAIN, PoolName::Main)])
+        .collect()
+}
+
+/// Returns the pool that a Gateway is in, or is moving to.
+fn committed_pool(committed: &RoutingSnapshot, gateway: &GatewayKey) -> Option<PoolNumber> {
+    let Fact::Placement(placement) =
+        committed_fact(committed, &FactKey::Placement(gateway.clone()))?
+    else {
+        return None;
+    };
+    let first = placement.joining.first().or(placement.shards.first());
+    first.map(|shard| shard.pool())
 }
 
 fn live_gateways(

@@ -40,6 +40,7 @@ mod unreadable;
 mod update;
 mod versions;
 
+pub use admitted::pool_names;
 pub use decisions::{Notice, REVERTED, Selection, ShardsOf, Step, check_revision};
 pub use kept::{KeptFacts, committed_fact, committed_gateway, committed_listener, pending_facts};
 pub use update::{Translated, Update};

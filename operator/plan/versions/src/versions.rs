@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{ObjectKey, PoolName, RouteKey, Timestamp};
+use api::{GatewayKey, ObjectKey, PoolName, RouteKey, Timestamp};
 use api_pool::rollback::RolloutMode;
 use api_snapshot::{Level, RoutingSnapshot};
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
 use operator_objects::spec::{Event, Object};
-use operator_translate::{Changes, Translation};
+use operator_translate::{Changes, ServedAs, Translation};
 
 use crate::holds::Holds;
 use crate::kept_hostnames::KeptHostnames;
@@ -34,6 +34,8 @@ pub struct Versions {
     pub(crate) rollout: RolloutMode,
     /// The tenants with a Gateway in an additional pool that stages its changes.
     pub(crate) staged_tenants: std::collections::BTreeSet<api::TenantId>,
+    /// See [`Versions::assume_served`].
+    pub(crate) adopted: BTreeMap<GatewayKey, ServedAs>,
     changed_tenants: BTreeSet<String>,
     moved_namespaces: BTreeSet<String>,
 }
@@ -60,6 +62,7 @@ impl Versions {
             kept_hostnames: KeptHostnames::default(),
             rollout: RolloutMode::Direct,
             staged_tenants: Default::default(),
+            adopted: BTreeMap::new(),
             changed_tenants: Default::default(),
             moved_namespaces: Default::default(),
         }

@@ -15,7 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::event::{AppliedEvent, Event, RolloutReport};
 use crate::metrics::Metrics;
-use crate::streams::{Batch, LostShard};
+use crate::streams::{Batch, EarlyHellos, LostShard};
 use crate::view::{ShardView, ShardViews};
 use task::Task;
 
@@ -81,6 +81,7 @@ pub struct Distributor {
     /// The last heartbeat that the task has sent, and when.
     heartbeat: Arc<RwLock<(delivery::Heartbeat, Instant)>>,
     lost_shards: Arc<RwLock<Vec<LostShard>>>,
+    early_hellos: Arc<RwLock<EarlyHellos>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -108,6 +109,7 @@ pub fn start(
             Instant::now(),
         ))),
         lost_shards: Arc::default(),
+        early_hellos: Arc::default(),
         views: Arc::default(),
         metrics: Arc::default(),
     };
@@ -132,6 +134,11 @@ impl Distributor {
     /// Tells the leader the zones of the shards. Call it regularly: a busy distributor ignores the call.
     pub fn set_zones(&self, zones: BTreeMap<ShardId, String>) {
         let _ = self.inputs.try_send((Input::Zones(zones), None));
+    }
+
+    /// Before the history has begun: the Gateways of the shards that have connected to this replica.
+    pub fn early_hellos(&self) -> EarlyHellos {
+        self.early_hellos.read().clone()
     }
 
     /// On the leader: the shards from a lost history that wait for [`Distributor::admit`].

@@ -52,5 +52,5 @@ pub use distributor::{Config, Distributor, start};
 pub use event::{AppliedEvent, Confirmations, Event, Refusal, RolloutReport, ShardLoad};
 pub use grpc::{StreamTls, serve};
 pub use replicas::{Comparison, ReplicaState, Replicas};
-pub use streams::LostShard;
+pub use streams::{EarlyHellos, LostShard};
 pub use view::ShardView;

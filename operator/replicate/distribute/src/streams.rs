@@ -34,7 +34,7 @@ use crate::event::{AppliedEvent, DirectoryUpdate, Event, placements};
 use crate::interest::{Change, FactBytes, Interest};
 use crate::metrics::Metrics;
 pub(crate) use batch::Batch;
-pub use lost_history::LostShard;
+pub use lost_history::{EarlyHellos, LostShard};
 use resync_queue::ResyncQueue;
 use stream::Stream;
 
@@ -60,6 +60,8 @@ pub(crate) struct Streams {
     unanswered: BTreeMap<ShardId, (delivery::Hello, Duration)>,
     /// Those of them that come from a lost history, and whether the leader's pipeline has admitted them.
     lost: BTreeMap<ShardId, bool>,
+    /// Bound: the last hello of each shard.
+    early_hellos: EarlyHellos,
     /// This replica had all committed entries at this time.
     current_at: Duration,
     leads: bool,
@@ -83,6 +85,7 @@ impl Streams {
             streams: HashMap::new(),
             unanswered: BTreeMap::new(),
             lost: BTreeMap::new(),
+            early_hellos: BTreeMap::new(),
             current_at: Duration::ZERO,
             leads: false,
             serves_as_follower: true,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use api::condition::Reason;
-use api::{ListenerKey, PortKey};
+use api::{ListenerKey, PoolName, PortKey};
 use api_snapshot::config::{
     ClientField, ClientFieldKind, Http3, ListenerProtocol, ListenerSpec, PortProtocol,
 };
@@ -29,12 +29,13 @@ impl Http3Ports {
     pub(super) fn new(
         view: &Index,
         settings: &Settings,
-        gateway: &operator_objects::spec::Gateway,
+        pool: Option<&PoolName>,
         has_guests: bool,
     ) -> Self {
         Self {
             delay_secs: match &settings.pool {
-                Some(_) => crate::pool::pool_object(view, gateway, settings)
+                Some(_) => pool
+                    .and_then(|pool| crate::pool::pool_object(view, pool, settings))
                     .and_then(|pool| pool.http3_delay_secs()),
                 None => Some(DELAY_WITHOUT_CLUSTER_SECS),
             },

@@ -99,6 +99,7 @@ fn translate(
         view,
         settings,
         gateway,
+        pool: parent.pool.as_ref(),
         all_refused: acceptance.all_refused.as_deref(),
         admission,
     };

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::CertificateKey;
 use api::condition::types;
+use api::{CertificateKey, PoolName};
 use api_snapshot::facts::Certificate;
 use operator_index::Index;
 use operator_objects::spec::{Gateway, Protocol};
@@ -32,6 +32,8 @@ pub(super) struct ListenerContext<'a> {
     pub(super) view: &'a Index,
     pub(super) settings: &'a Settings,
     pub(super) gateway: &'a Gateway,
+    /// The pool that the Gateway is in, or is moving to.
+    pub(super) pool: Option<&'a PoolName>,
     /// Why the Gateway serves no listener.
     pub(super) all_refused: Option<&'a Problem>,
     pub(super) admission: &'a Admission<'a>,
@@ -55,6 +57,7 @@ pub(super) fn translate_listeners(
         gateway,
         all_refused,
         admission,
+        ..
     } = context;
     let mut result = Listeners::default();
     let specs = source.listeners.iter();
@@ -134,6 +137,7 @@ impl Listeners {
             context.view,
             context.settings,
             context.gateway,
+            context.pool,
             role,
             &mut entries,
             siblings,

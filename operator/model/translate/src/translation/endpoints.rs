@@ -255,6 +255,11 @@ impl Translation {
         backends.filter(|key| self.is_limited(key))
     }
 
+    /// Whether a committed rule of a route that cannot be read has this backend.
+    pub fn is_kept_backend(&self, key: &BackendKey) -> bool {
+        self.kept_backends.values().any(|kept| kept.contains(key))
+    }
+
     /// Adds the backends of committed rules whose routes cannot be read, so that their endpoints stay up to date. Replaces those of the last
     /// call. The caller reads [`Translation::backends`]: the next update does not report them as changed.
     pub fn keep_backends(&mut self, view: &Index, kept: BTreeMap<RouteKey, BTreeSet<BackendKey>>) {

@@ -28,6 +28,11 @@ impl Translation {
         let parent = Parent::Gateway(key.clone());
         let held = self.unowned_names.offer(view, &self.settings, &parent);
         let mut output = self.translate_gateway(view, key);
+        let group = output.as_ref().map(|output| &output.group);
+        if self.fit_certificates(view, &parent, Some(key), group) {
+            output = self.translate_gateway(view, key);
+            self.cache.without_room.clear();
+        }
         let is_served = output.as_ref().is_some_and(|output| output.spec.is_some());
         let admitted = output
             .as_mut()
@@ -136,6 +141,7 @@ impl Translation {
         }
         if new.pool.is_some() && old.is_some_and(|old| old.pool != new.pool) {
             update.pools.insert(key.clone());
+            update.mark_listener_sets(view, key);
         }
         if old.map(|old| &old.attachable) != Some(&new.attachable) {
             update.routes.extend(view.routes_of_gateway(key).cloned());

@@ -64,6 +64,11 @@ impl Translation {
         let held = self.unowned_names.offer(view, &self.settings, &parent);
         let mut output = self.translate_listener_set(view, key, update);
         let gateway = output.as_ref().map(|output| output.status.gateway.clone());
+        let group = output.as_ref().map(|output| &output.group);
+        if self.fit_certificates(view, &parent, gateway.as_ref(), group) {
+            output = self.translate_listener_set(view, key, update);
+            self.cache.without_room.clear();
+        }
         let admitted = output
             .as_mut()
             .map(|output| std::mem::take(&mut output.group.admitted))

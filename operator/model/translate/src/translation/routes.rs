@@ -69,11 +69,13 @@ impl Translation {
                 ..Version::default()
             };
         }
+        let mut version = self.fit_route(view, key, version, update);
+        self.close_rules_of_closed_hosts(view, key, &mut version);
         let Version {
             mut output,
             mut encoded,
             policies,
-        } = self.fit_route(view, key, version, update);
+        } = version;
         if !self.resolved_policies.is_empty() {
             for parent in &mut output.status.parents {
                 let generation = newest_generation(&parent.conditions);

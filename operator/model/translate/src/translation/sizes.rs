@@ -1,4 +1,4 @@
-//! Limits the memory that the routes, policies and endpoints of a tenant need in a shard.
+//! Limits the memory that the objects of a tenant need in a shard.
 //!
 //! The limit follows from the memory of the shards, so it can fall below what is served. Therefore
 //! it works as a quota does: an object keeps the size with which it is served, and only a new or a
@@ -7,6 +7,8 @@
 //! The limits of a namespace apply first. They do not depend on the shards, and also protect the
 //! operator.
 
+mod certificates;
+mod closed_hosts;
 mod estimate;
 mod ledger;
 mod memory;
@@ -16,11 +18,12 @@ mod routes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::condition::Reason;
-use api::{BackendKey, GatewayKey, Kind, Name, ObjectKey, PoolName, TenantId};
+use api::{BackendKey, CertificateKey, GatewayKey, Kind, Name, ObjectKey, PoolName, TenantId};
 use api_snapshot::encoded_len;
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
-use operator_index::{Dirty, Index};
+use operator_index::{Dirty, Index, Parent};
 
+use self::closed_hosts::ClosedHosts;
 use self::estimate::ENDPOINT_BYTES;
 use self::ledger::{Account, Item, Ledger, Refusal, Used};
 use self::memory::{Memory, PoolMemory};
@@ -29,6 +32,9 @@ use super::{Translation, Update};
 use crate::problem::Problem;
 use crate::tenant::TenantSettings;
 
+/// The certificates that shards have for the listeners of some objects.
+type ServedCertificates = BTreeMap<Parent, BTreeSet<CertificateKey>>;
+
 /// The sizes and the limits of all tenants.
 #[derive(Debug, Default)]
 pub(super) struct Sizes {
@@ -36,6 +42,10 @@ pub(super) struct Sizes {
     memory: PoolMemory,
     /// The memory for the tenants that were looked up since the last update began.
     memory_of_tenants: BTreeMap<TenantId, Memory>,
+    closed_hosts: ClosedHosts,
+    /// Only for the objects whose last translation does not tell: those that a new leader has not
+    /// translated yet, and those with a refused certificate or a waiting listener.
+    served_certificates: ServedCertificates,
     /// Items that the next update must translate.
     due: BTreeSet<Item>,
     /// Whether the next update refuses nothing.
@@ -53,7 +63,7 @@ pub struct TenantSizes(BTreeMap<TenantId, (Used, Memory)>);
 pub struct SizeWarning {
     /// The tenant.
     pub tenant: TenantId,
-    /// Its namespaces that have routes, policies or endpoints.
+    /// Its namespaces that have objects with a size.
     pub namespaces: Vec<Name>,
     /// The size, the limit and the fix.
     pub message: String,
@@ -146,8 +156,10 @@ impl Translation {
         };
         let excesses = |memory| -> Vec<String> {
             let accounts = [
-                (Account::Configuration, "routes and policies"),
+                (Account::Configuration, "routes, policies and certificates"),
+                (Account::ClosedRoutes, "closed rules of refused routes"),
                 (Account::Endpoints, "endpoints"),
+                (Account::TrustBundles, "trust bundles"),
             ];
             let accounts = accounts.into_iter();
             accounts
@@ -195,12 +207,22 @@ impl Translation {
         self.update_memory(view);
         for namespace in &dirty.namespaces {
             self.sizes.ledger.follow_tenant(view, namespace);
+            // Its tenant can have changed, and hosts are closed for a tenant.
+            if !self.sizes.closed_hosts.is_empty() {
+                let routes = self.routes_in(namespace);
+                dirty.routes.extend(routes.map(|(key, _)| key.clone()));
+            }
         }
         for item in std::mem::take(&mut self.sizes.due) {
             match item {
                 Item::Route(key) | Item::ClosedRoute(key) => _ = dirty.routes.insert(key),
                 Item::Policy(key) => _ = dirty.policies.insert(*key),
                 Item::Backend(key) => self.backends.refresh(&key),
+                Item::Certificates(parent) => match *parent {
+                    Parent::Gateway(key) => _ = dirty.gateways.insert(key),
+                    Parent::ListenerSet(key) => _ = dirty.listener_sets.insert(key),
+                },
+                Item::TrustBundle(key) => self.trust_bundles.refresh(&key),
                 Item::Data(_) => {}
             }
         }
@@ -339,6 +361,20 @@ impl Translation {
         (needed > memory.limit(account)).then_some(memory)
     }
 
+    /// Whether the tenant of an item stays within twice its limit if the item gets this size.
+    fn is_within_twice_the_limit(
+        &self,
+        view: &Index,
+        item: &Item,
+        bytes: usize,
+        memory: Memory,
+    ) -> bool {
+        let ledger = &self.sizes.ledger;
+        let used = ledger.used(&view.tenant_of(item.namespace()));
+        let needed = used.of(item.account()) + bytes - ledger.held(item);
+        needed / 2 <= memory.limit(item.account())
+    }
+
     /// Returns the memory that decides whether a tenant can have `needed` bytes.
     fn memory_for(
         &mut self,
@@ -435,8 +471,8 @@ impl Translation {
             )
         } else {
             format!(
-                "with this version, the objects of {tenant} would exceed their limit of {} in a shard; delete or simplify routes and \
-                 policies, or ask {} for shards with more memory",
+                "with this version, the objects of {tenant} would exceed their limit of {} in a shard; delete or simplify some, \
+                 or ask {} for shards with more memory",
                 mib(memory.limit(item.account())),
                 TenantSettings::of(view, &tenant).contact()
             )

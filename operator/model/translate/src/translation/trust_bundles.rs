@@ -15,8 +15,21 @@ impl Translation {
         &mut self,
         view: &Index,
     ) -> BTreeMap<TrustBundleKey, Option<TrustBundle>> {
-        let compute = |key: &TrustBundleKey| trust_bundle(view, key);
-        self.trust_bundles.finish_some(compute, TrustBundle::ne)
+        let (used, unused): (Vec<_>, Vec<_>) = (self.trust_bundles.pending().cloned())
+            .partition(|key| self.trust_bundles.is_referenced(key));
+        // These come first, because they free room.
+        for key in unused {
+            self.fit_trust_bundle(view, &key, TrustBundle::default());
+        }
+        let mut served = BTreeMap::new();
+        for key in used {
+            if let Some(bundle) = trust_bundle(view, &key) {
+                let bundle = self.fit_trust_bundle(view, &key, bundle);
+                served.insert(key, bundle);
+            }
+        }
+        self.trust_bundles
+            .finish_some(|key| served.get(key).cloned(), TrustBundle::ne)
     }
 
     /// All trusted certificates to which an entry refers.

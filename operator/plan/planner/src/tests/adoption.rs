@@ -7,7 +7,7 @@ use api_snapshot::FactKey;
 use api_snapshot::facts::Binding;
 
 use super::*;
-use crate::Location;
+use crate::{Holders, Location};
 
 fn with_any_address(name: &str) -> String {
     gateway(name, "", &[80]).replace("  addresses: [{value: }]\n", "")
@@ -36,7 +36,9 @@ impl World {
         let locations =
             BTreeMap::from_iter(locations.iter().map(|(name, at)| (key(name), at.clone())));
         self.planner.versions_mut().translate_all();
-        let plan = self.planner.adopt(&self.committed, locations);
+        let plan = self
+            .planner
+            .adopt(&self.committed, locations, &Holders::new());
         self.commit(plan);
         self.take_over();
     }

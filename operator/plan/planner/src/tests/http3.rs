@@ -306,3 +306,50 @@ fn a_move_waits_for_the_connections_of_the_old_shard_for_at_most_ten_minutes() {
         "{none} {some} {endless}"
     );
 }
+
+#[test]
+fn a_gateway_that_stays_follows_the_pool_that_it_is_in() {
+    let planner = || {
+        Planner::new(Settings {
+            shards: 2,
+            shards_per_gateway: 2,
+            address_mode: AddressMode::Services,
+            translate: operator_translate::Settings {
+                pool: Some(PoolKey::new("system", "default")),
+                ..operator_translate::Settings::default()
+            },
+        })
+    };
+    let of_other_pool = "parametersRef: {group: shardway.dev, kind: ShardPool, namespace: system, name: other}, controllerName";
+    let other_class = CLASS.replace("controllerName", of_other_pool);
+    let tenant = "{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: default}, spec: {gatewayClasses: [none]}}";
+    let missing_parameters = with_listeners("web", HTTPS).replace(
+        "addresses:",
+        "infrastructure: {parametersRef: {group: '', kind: ConfigMap, name: missing}}, addresses:",
+    );
+    for (own, other) in [("Allowed", "Forbidden"), ("Forbidden", "Allowed")] {
+        for obstacle in [tenant, &missing_parameters] {
+            let mut world = World::with_https(planner());
+            super::guests::lead_at(&mut world, api_snapshot::Level::POOLS);
+            world.index = world.committed.revision().0;
+            let manifests = [
+                with_listeners("web", HTTPS),
+                policy("http3: {}"),
+                pool(&format!("http3: {own}")),
+                pool(&format!("http3: {other}")).replace("default", "other"),
+                obstacle.into(),
+                other_class.clone(),
+            ];
+            for manifest in &manifests {
+                world.apply_all(std::slice::from_ref(manifest));
+            }
+            assert_eq!(world.http3().is_some(), own == "Allowed", "{obstacle}");
+            world.planner = planner();
+            let mut objects = events(&manifests.join("\n---\n"));
+            objects.push(secret("cert"));
+            world.planner.versions_mut().load(objects);
+            world.resync(&Unread::default());
+            assert_eq!(world.http3().is_some(), own == "Allowed", "{obstacle}");
+        }
+    }
+}

@@ -9,6 +9,7 @@ use operator_versions::committed_fact;
 
 use super::guests::lead_at;
 use super::*;
+use crate::{Holders, Location};
 
 fn pool(name: &str, shards: u32) -> String {
     format!(
@@ -285,4 +286,153 @@ fn a_gateway_whose_class_breaks_before_its_first_plan_is_not_placed_in_the_main_
     let plan = world.planner.replan(&world.committed, [&key("admin")]);
     world.commit(plan);
     assert_eq!(pools_of(&world, "admin"), [1]);
+}
+
+/// Where the Gateways are served, and what the hellos of their shards say.
+fn evidence(world: &World) -> (BTreeMap<GatewayKey, Location>, Holders) {
+    let allocator = world.planner.allocator();
+    let (mut locations, mut holders) = (BTreeMap::new(), Holders::new());
+    for gateway in allocator.gateways() {
+        let shards: BTreeSet<ShardId> = allocator
+            .placement(gateway)
+            .unwrap()
+            .all_shards()
+            .into_iter()
+            .collect();
+        holders.insert(gateway.clone(), shards.clone());
+        let bindings = allocator.bindings(gateway).unwrap().clone();
+        if !bindings.is_empty() {
+            locations.insert(gateway.clone(), Location { shards, bindings });
+        }
+    }
+    (locations, holders)
+}
+
+/// A new history. Without a cluster, it `has_planned` before the shards connect.
+fn after_loss(
+    manifests: &str,
+    has_planned: bool,
+    (locations, holders): (BTreeMap<GatewayKey, Location>, Holders),
+) -> World {
+    let mut world = World {
+        planner: new_planner(),
+        committed: RoutingSnapshot::default(),
+        index: 1,
+    };
+    world
+        .committed
+        .apply(Revision(1), Command::SetLevel(Level::POOLS));
+    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
+    let versions = world.planner.versions_mut();
+    versions.load(events(&format!("{CLASS}{manifests}")));
+    versions.restore_specs(&world.committed, &Unread::default());
+    let pods = [("internal".into(), ShardId(1001))].into();
+    world.commit(world.planner.adopt_pool_numbers(&world.committed, pods));
+    if has_planned {
+        world.planner.restore(&world.committed);
+        let change = world
+            .planner
+            .reconcile(&world.committed, &Unread::default());
+        world.commit(change.plan);
+    }
+    world.planner.versions_mut().translate_all();
+    let plan = world.planner.adopt(&world.committed, locations, &holders);
+    world.commit(plan);
+    world.resync(&Unread::default());
+    world
+}
+
+#[test]
+fn after_a_loss_of_the_state_a_move_between_pools_continues() {
+    let before = started(&(two_pools() + &gateway_of("web", "shardway")));
+    let moved = two_pools() + &gateway_of("web", "internal");
+    for has_planned in [false, true] {
+        let mut world = after_loss(&moved, has_planned, evidence(&before));
+        run(&mut world, &[0]);
+        let shards = placement(&world, "web").unwrap().shards;
+        assert_eq!(shards, [ShardId(0), ShardId(1)]);
+        run(&mut world, &[0, 1]);
+        assert_eq!(pools_of(&world, "web"), [1]);
+
+        // Both pools serve it.
+        let (mut locations, mut holders) = evidence(&before);
+        let new = [ShardId(1000), ShardId(1001)];
+        locations.get_mut(&key("web")).unwrap().shards.extend(new);
+        holders.get_mut(&key("web")).unwrap().extend(new);
+        let mut world = after_loss(&moved, has_planned, (locations, holders));
+        let placed = placement(&world, "web").unwrap();
+        assert_eq!((placed.shards, placed.leaving), (new.into(), shards));
+        run(&mut world, &[0, 1]);
+        assert_eq!(pools_of(&world, "web"), [1]);
+    }
+}
+
+#[test]
+fn after_a_loss_of_the_state_a_front_of_a_refused_class_stays_with_its_members() {
+    let shared = super::tenants::SHARED_ADDRESS
+        .replace("system", "team")
+        .replace("gatewayClassName: shardway", "gatewayClassName: internal");
+    let gateways =
+        format!("\n---{shared}") + &gateway_of("member", "shared") + &gateway_of("old", "internal");
+    let before = started(&(two_pools() + &gateways));
+    let broken =
+        two_pools() + &class("internal", "intrnal") + &gateways + &gateway_of("new", "internal");
+    for has_planned in [false, true] {
+        let mut world = after_loss(&broken, has_planned, evidence(&before));
+        for _leader in 0..2 {
+            run(&mut world, &[0, 1]);
+            for name in ["old", "front", "member"] {
+                assert_eq!(pools_of(&world, name), [1], "{name}");
+                assert_eq!(world.entries(name), before.entries(name), "{name}");
+                assert_eq!(refusal(&world, name), Some(Reason::InvalidParameters));
+            }
+            assert!(pools_of(&world, "new").is_empty());
+            restart(&mut world, &broken);
+        }
+    }
+}
+
+#[test]
+fn slices_alone_take_no_gateway_to_another_pool() {
+    let before = started(&(two_pools() + &gateway_of("web", "internal")));
+    let (locations, _) = evidence(&before);
+    let with_class = |name: &str| {
+        let manifests = two_pools() + &class("typo", "intrnal") + &gateway_of("web", name);
+        after_loss(&manifests, false, (locations.clone(), Holders::new()))
+    };
+    assert_eq!(pools_of(&with_class("shardway"), "web"), [0]);
+    let world = with_class("typo");
+    assert!(pools_of(&world, "web").is_empty());
+    let needed = world
+        .planner
+        .shards_to_confirm(&world.committed, &locations);
+    assert_eq!(needed, locations[&key("web")].shards);
+}
+
+#[test]
+fn a_silent_shard_keeps_only_its_own_backends_awake() {
+    let backend = |name: &str| {
+        let wake = format!(
+            "annotations: {{shardway.dev/wake: deployment/{name}, shardway.dev/wake-idle: 10s, "
+        );
+        let service = service(name, "10.0.0.1:80").replace("annotations: {", &wake);
+        format!("\n---{}---{service}", route(name, name, name))
+    };
+    let gateways = gateway_of("web", "shardway") + &gateway_of("admin", "internal");
+    let shared = format!(
+        "\n---{}---{}",
+        route("a", "web", "both"),
+        route("b", "admin", "both")
+    );
+    let backends = backend("web") + &backend("admin") + &backend("both") + &shared;
+    let mut world = started(&(two_pools() + &gateways + &backends));
+    let reporting = [0, 1, 1000].map(|shard| (ShardId(shard), std::sync::Arc::default()));
+    let reports = reporting.into();
+    let actions = (0..30).flat_map(|second| {
+        world
+            .planner
+            .check_workloads(Duration::from_secs(second), &reports)
+    });
+    let asleep: BTreeSet<String> = actions.map(|(workload, _)| workload.name).collect();
+    assert_eq!(asleep, ["web".to_owned()].into());
 }

@@ -6,6 +6,7 @@ use api::{BackendKey, Kind, PoolKey};
 use api_snapshot::config::Filter;
 use api_snapshot::usage::ShardUsage;
 use api_snapshot::{Fact, FactKey, GatewayEntry, Level};
+use operator_objects::spec::Object;
 use operator_versions::committed_fact;
 use operator_versions::neighbourhood::Drafts;
 use serde_json::{Value, json};
@@ -120,9 +121,14 @@ impl Shop {
 
     fn apply(&mut self, objects: impl IntoIterator<Item = Value>) {
         let objects = objects.into_iter();
-        let all: Vec<Event> = objects
-            .flat_map(|object| events(&object.to_string()))
-            .collect();
+        self.store(
+            objects
+                .flat_map(|object| events(&object.to_string()))
+                .collect(),
+        );
+    }
+
+    fn store(&mut self, all: Vec<Event>) {
         self.objects
             .extend(all.iter().map(|event| (event.key(), event.clone())));
         self.world.change(all);
@@ -409,4 +415,183 @@ fn a_draft_gets_the_same_answer() {
     assert!(is_refused("a/new", 1));
     assert!(!is_refused("a/r1", LARGE));
     assert!(!is_refused("c/new", LARGE));
+}
+
+#[test]
+fn without_room_for_closed_rules_the_wider_rules_of_the_host_are_closed() {
+    let mut shop = Shop::with_memory(64);
+    let with_host = |name: &str, host: &str| {
+        let mut route = site(name, 1, "x");
+        route["spec"]["hostnames"] = json!([host]);
+        route
+    };
+    let mut gateway = web("a", &["*.example.com"]);
+    gateway["spec"]["listeners"][0]["allowedRoutes"] = json!({"namespaces": {"from": "All"}});
+    let mut guest = with_host("c/guest", "*.example.com");
+    guest["spec"]["parentRefs"][0]["namespace"] = json!("a");
+    shop.apply([
+        gateway,
+        guest,
+        with_host("a/wide", "*.example.com"),
+        with_host("a/other", "other.example.com"),
+    ]);
+    shop.apply(sites(&["a/r1", "b/r2", "b/r3", "b/r4", "b/r5"]));
+    let all = "a/other a/r1 a/wide b/r2 b/r3 b/r4 b/r5 c/guest";
+    assert_eq!(shop.served(), all);
+    shop.report(SMALL_MIB);
+    shop.apply([
+        allow_list("a/admin", "admin", "10.0.0.0/8"),
+        site("a/admin", LARGE, "admin"),
+    ]);
+    assert_eq!(shop.served(), "a/other b/r2 b/r3 b/r4 b/r5 c/guest");
+    let status = shop.status(&route_key("a/wide").object());
+    assert!(
+        status.contains("LimitExceeded") && status.contains("status 500"),
+        "{status}"
+    );
+    assert!(
+        shop.within_quota()["message"]
+            .to_string()
+            .contains("closed rules")
+    );
+    let closed = shop.entries();
+    for has_followed in [false, true] {
+        // Until the report, the restricted rules themselves are closed.
+        shop.change_leader(has_followed);
+        assert!(
+            shop.entries()
+                .contains_key(&GatewayEntryKey::Rule(route_key("a/admin"), 0))
+        );
+        shop.report(SMALL_MIB);
+        assert!(shop.entries() == closed, "{has_followed}");
+    }
+
+    shop.apply([site("a/admin", 1, "admin")]);
+    assert_eq!(shop.served(), all);
+}
+
+/// A Secret in namespace `a`, whose chain has this number of certificates.
+fn secret(name: &str, chain: usize) -> Event {
+    let Event::Apply(Object::Secret(mut secret)) = super::unread::secret(name) else {
+        unreachable!()
+    };
+    secret.meta.namespace = "a".into();
+    let pem = secret.data.get_mut("tls.crt").unwrap();
+    *pem = pem.repeat(chain);
+    Event::Apply(Object::Secret(secret))
+}
+
+/// A Gateway with a listener for each Secret.
+fn with_certificates(name: &str, secrets: &[String]) -> Value {
+    let listeners = secrets.iter().enumerate().map(|(number, secret)| {
+        json!({"name": format!("l{number}"), "port": 443, "protocol": "HTTPS", "hostname": format!("h{number}.example.com"),
+            "tls": {"certificateRefs": [{"name": secret}]}})
+    });
+    let spec = json!({"gatewayClassName": "shardway", "listeners": listeners.collect::<Value>()});
+    standard("Gateway", &format!("a/{name}"), spec)
+}
+
+impl Shop {
+    /// The length of the chain of each committed certificate.
+    fn chains(&self) -> BTreeMap<String, usize> {
+        let facts = api_snapshot::view::facts(self.world.committed.facts()).into_iter();
+        let chains = facts.filter_map(|fact| match fact {
+            (FactKey::Certificate(key), Fact::Certificate(certificate)) => {
+                Some((key.name.to_string(), certificate.chain.len()))
+            }
+            _ => None,
+        });
+        chains.collect()
+    }
+}
+
+#[test]
+fn certificates_count_and_get_free_room() {
+    let mut shop = Shop::with_memory(SMALL_MIB);
+    let names: Vec<String> = (10..80).map(|number| format!("s{number}")).collect();
+    shop.store(names.iter().map(|name| secret(name, 1)).collect());
+    shop.apply([with_certificates("first", &names[..30])]);
+    shop.apply([with_certificates("second", &names[40..])]);
+    shop.apply([with_certificates("first", &names[..40])]);
+    assert_eq!(shop.chains().len(), 64);
+    let status = shop.status(&Kind::Gateway.object("a", "first"));
+    assert!(status.contains("LimitExceeded"), "{status}");
+    assert_eq!(shop.within_quota()["reason"], "LimitExceeded");
+    shop.assert_leaders_agree(SMALL_MIB);
+
+    shop.apply([with_certificates("second", &names[50..])]);
+    assert_eq!(shop.chains().len(), 60);
+    assert_eq!(shop.within_quota()["status"], "True");
+}
+
+#[test]
+fn a_tenant_above_its_limit_keeps_and_renews_its_certificates() {
+    let mut shop = Shop::with_memory(64);
+    let names =
+        |names: &[&str]| -> Vec<String> { names.iter().map(|name| (*name).into()).collect() };
+    shop.store(["a", "y", "z"].map(|name| secret(name, 1)).into());
+    shop.apply([with_certificates("tls", &names(&["y"]))]);
+    shop.apply((0..12).map(|number| site(&format!("b/r{number}"), LARGE, "x")));
+    shop.report(SMALL_MIB);
+    shop.apply([with_certificates("tls", &names(&["y", "a"]))]);
+    let only = |name: &str, chain| BTreeMap::from([(name.to_owned(), chain)]);
+    assert_eq!(shop.chains(), only("y", 1));
+    shop.assert_leaders_agree(SMALL_MIB);
+
+    shop.store(vec![secret("y", 3)]);
+    assert_eq!(shop.chains(), only("y", 3));
+    // A chain of any size cannot count as a renewal.
+    shop.store(vec![secret("y", 100)]);
+    assert_eq!(shop.chains(), only("y", 3));
+    shop.assert_leaders_agree(SMALL_MIB);
+    assert_eq!(shop.chains(), only("y", 3));
+
+    shop.apply([with_certificates("tls", &names(&["z"]))]);
+    assert_eq!(shop.chains(), only("z", 1));
+    shop.delete(Kind::Secret.object("a", "z"));
+    shop.store(vec![secret("z", 2)]);
+    assert_eq!(shop.chains(), only("z", 2));
+}
+
+#[test]
+fn a_trust_bundle_without_room_trusts_no_client() {
+    let authorities = |count: usize| {
+        let pems = (0..count).map(|_| {
+            rcgen::generate_simple_self_signed(vec!["a".repeat(60); 40])
+                .unwrap()
+                .cert
+                .pem()
+        });
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "a", "name": "ca"}, "data": {"ca.crt": pems.collect::<String>()}})
+    };
+    let trusted = |shop: &Shop| {
+        let mut facts = api_snapshot::view::facts(shop.world.committed.facts()).into_iter();
+        facts.find_map(|(_, fact)| match fact {
+            Fact::TrustBundle(bundle) => Some(bundle.certificates.len()),
+            _ => None,
+        })
+    };
+    let mut gateway = with_certificates("tls", &["cert".into()]);
+    let reference = json!({"group": "", "kind": "ConfigMap", "name": "ca"});
+    gateway["spec"]["tls"] =
+        json!({"frontend": {"default": {"validation": {"caCertificateRefs": [reference]}}}});
+    let mut shop = Shop::with_memory(SMALL_MIB);
+    shop.store(vec![secret("cert", 1)]);
+    shop.apply([authorities(60), gateway]);
+    assert_eq!(trusted(&shop), Some(0));
+    assert!(
+        shop.within_quota()["message"]
+            .to_string()
+            .contains("trust bundles")
+    );
+    shop.report(64);
+    assert_eq!(trusted(&shop), Some(60));
+
+    shop.report(SMALL_MIB);
+    shop.assert_leaders_agree(SMALL_MIB);
+    assert_eq!(trusted(&shop), Some(60));
+    shop.apply([authorities(70)]);
+    assert_eq!(trusted(&shop), Some(70));
+    shop.apply([authorities(120)]);
+    assert_eq!(trusted(&shop), Some(0));
 }

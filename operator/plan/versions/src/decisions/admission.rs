@@ -177,9 +177,9 @@ impl Versions {
         own.map_or_else(is_pool_staged, |own| own == RolloutMode::Staged)
     }
 
-    /// Sets the tenants with a Gateway in an additional pool that stages its changes.
-    pub fn set_staged_tenants(&mut self, tenants: std::collections::BTreeSet<api::TenantId>) {
-        self.staged_tenants = tenants;
+    /// The tenants with a Gateway in an additional pool that stages its changes.
+    pub fn staged_tenants_mut(&mut self) -> &mut std::collections::BTreeSet<api::TenantId> {
+        &mut self.staged_tenants
     }
 
     pub(super) fn live_spec(&self, key: &ObjectKey) -> Spec {

@@ -16,7 +16,7 @@ use crate::leader::Leader;
 use crate::metrics::Metrics;
 use crate::relay::Relay;
 use crate::replica_reports::{Replica, ReplicaReports};
-use crate::streams::{LostShard, Streams};
+use crate::streams::{EarlyHellos, LostShard, Streams};
 use crate::view::ShardViews;
 
 /// Interval of deadline checks.
@@ -42,6 +42,7 @@ pub(super) struct Task {
     reports: mpsc::Sender<RolloutReport>,
     heartbeat: Arc<RwLock<(Heartbeat, Instant)>>,
     lost_shards: Arc<RwLock<Vec<LostShard>>>,
+    early_hellos: Arc<RwLock<EarlyHellos>>,
     views: Arc<ShardViews>,
     metrics: Arc<Metrics>,
 }
@@ -68,6 +69,7 @@ impl Task {
             reports,
             heartbeat: Arc::clone(&distributor.heartbeat),
             lost_shards: Arc::clone(&distributor.lost_shards),
+            early_hellos: Arc::clone(&distributor.early_hellos),
             views: Arc::clone(&distributor.views),
             metrics: Arc::clone(metrics),
         }
@@ -126,6 +128,7 @@ impl Task {
         let events = self.streams.tick(now);
         self.local_events(events).await;
         *self.lost_shards.write() = self.streams.lost_shards();
+        *self.early_hellos.write() = self.streams.early_hellos();
         if now >= self.cleaned_at + CLEANUP {
             self.cleaned_at = now;
             let streams = &self.streams;

@@ -36,6 +36,7 @@ impl Streams {
         };
         let stream = Stream::new(shard, session, &hello, out);
         self.streams.insert(shard, stream);
+        self.note_early_hello(shard, &hello);
         self.unanswered.insert(shard, (hello, now));
         events
     }

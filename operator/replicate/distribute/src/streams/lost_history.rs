@@ -3,10 +3,12 @@
 //! Only the leader answers them, after its pipeline has committed the current objects and adopted the shard's addresses. An earlier answer
 //! would replace the shard's tables with old ones.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use api::{Revision, ShardId};
-use api_snapshot::{Op, RoutingSnapshot, SetHash};
+use api::{GatewayKey, Revision, ShardId};
+use api_snapshot::{Epoch, Op, RoutingSnapshot, SetHash};
 use api_wire::delivery::{Hello, ServedGateway};
 use api_wire::{gateway_key, ops_from_wire};
 
@@ -23,8 +25,11 @@ pub struct LostShard {
     /// Its bindings that have addresses, as facts.
     pub bindings: Vec<Op>,
     /// The Gateways that it serves.
-    pub gateways: Vec<api::GatewayKey>,
+    pub gateways: Arc<[GatewayKey]>,
 }
+
+/// The Gateways that each shard serves from a lost history.
+pub type EarlyHellos = BTreeMap<ShardId, Arc<[GatewayKey]>>;
 
 /// How a shard's revisions relate to those of this replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,15 +85,29 @@ impl Streams {
         let waiting = waiting.filter_map(|(shard, _)| {
             let (hello, _) = self.unanswered.get(shard)?;
             let bindings = ops_from_wire(hello.bindings.clone());
-            let served = hello.gateways.iter();
-            let gateways = served.filter_map(|served| gateway_key(served.gateway.clone()).ok());
             Some(LostShard {
                 shard: *shard,
                 bindings,
-                gateways: gateways.collect(),
+                gateways: served_gateways(hello),
             })
         });
         waiting.collect()
+    }
+
+    /// Remembers the Gateways in a hello that comes before the history has begun. The shard cannot
+    /// be answered yet, and so goes on to another replica.
+    pub(super) fn note_early_hello(&mut self, shard: ShardId, hello: &Hello) {
+        if self.snapshot.read().epoch() == Epoch::NONE {
+            self.early_hellos.insert(shard, served_gateways(hello));
+        }
+    }
+
+    /// The Gateways of each shard that has connected. Empty once the history has begun.
+    pub(crate) fn early_hellos(&mut self) -> EarlyHellos {
+        if !self.early_hellos.is_empty() && self.snapshot.read().epoch() != Epoch::NONE {
+            self.early_hellos.clear();
+        }
+        self.early_hellos.clone()
     }
 
     /// Lets [`Streams::answer_waiting`] answer these shards.
@@ -99,6 +118,13 @@ impl Streams {
                 .and_modify(|is_admitted| *is_admitted = true);
         }
     }
+}
+
+fn served_gateways(hello: &Hello) -> Arc<[GatewayKey]> {
+    let served = hello.gateways.iter();
+    served
+        .filter_map(|served| gateway_key(served.gateway.clone()).ok())
+        .collect()
 }
 
 /// Whether a shard serves a revision that is newer than the active one, and will never be activated here.

@@ -370,9 +370,17 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 "The tenant has no room for the larger version, so the one before it is served.")
                 .fix("Undo the edit, delete other routes, or ask an administrator for shards with \
                       more memory."),
+            yes(types::PARTIALLY_INVALID, "route",
+                "The tenant has no room even to close a restricted route of the same host, so this \
+                 route answers 500 instead of getting its requests.")
+                .fix("Delete refused routes, or ask an administrator for shards with more memory."),
+            no(types::RESOLVED_REFS, "listener",
+                "The tenant has no room in a shard for a new or a much larger certificate.")
+                .fix("Delete other certificates or routes, or ask an administrator for shards with \
+                      more memory."),
             no(types::WITHIN_QUOTA, "Tenant",
-                "Its routes, policies or endpoints exceed the limit for their size in a shard, or \
-                 some wait for room. Served objects stay.")
+                "Its objects exceed a limit for their size in a shard, or some wait for room. \
+                 Served objects stay.")
                 .fix("Delete or simplify objects, or raise `spec.resources.limits.memory` of the \
                       ShardPool."),
             no(types::ACCEPTED, "ClientPolicy, SecurityPolicy, TrafficPolicy",

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{BackendKey, Name, ObjectKey, RouteKey, TenantId, Timestamp};
+use api::{BackendKey, Name, ObjectKey, RouteKey, TenantId, Timestamp, TrustBundleKey};
 use api_snapshot::policy_facts::PolicyDataKey;
-use operator_index::Index;
+use operator_index::{Index, Parent};
 
 use crate::problem::Problem;
 
@@ -17,20 +17,24 @@ pub(super) enum Item {
     Policy(Box<ObjectKey>),
     Data(Box<PolicyDataKey>),
     Backend(BackendKey),
+    /// The certificates of all listeners of an object.
+    Certificates(Box<Parent>),
+    TrustBundle(Box<TrustBundleKey>),
 }
 
-/// A part of a tenant's memory with its own limit. So routes cannot take the room of new pods, or
-/// the room that a refused restriction needs to fail closed.
+/// A part of a tenant's memory with its own limit. So routes cannot take the room of new pods, of
+/// new revocations, or the room that a refused restriction needs to fail closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Account {
     Configuration,
     ClosedRoutes,
     Endpoints,
+    TrustBundles,
 }
 
 /// Bytes in each [`Account`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Used([usize; 3]);
+pub(super) struct Used([usize; Account::ALL.len()]);
 
 /// Why an item does not get the memory that it needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,18 +84,35 @@ impl Item {
         Self::Data(Box::new(key.clone()))
     }
 
+    pub(super) fn certificates(parent: &Parent) -> Self {
+        Self::Certificates(Box::new(parent.clone()))
+    }
+
+    /// Returns `None` for a ClusterTrustBundle, which belongs to no tenant.
+    pub(super) fn trust_bundle(key: &TrustBundleKey) -> Option<Self> {
+        (!key.namespace.is_empty()).then(|| Self::TrustBundle(Box::new(key.clone())))
+    }
+
     pub(super) fn namespace(&self) -> &Name {
         match self {
             Self::Route(key) | Self::ClosedRoute(key) => &key.namespace,
             Self::Policy(key) => &key.namespace,
             Self::Data(key) => &key.object.namespace,
             Self::Backend(key) => &key.namespace,
+            Self::Certificates(parent) => match &**parent {
+                Parent::Gateway(key) => &key.namespace,
+                Parent::ListenerSet(key) => &key.namespace,
+            },
+            Self::TrustBundle(key) => &key.namespace,
         }
     }
 
     pub(super) fn account(&self) -> Account {
         match self {
-            Self::Route(_) | Self::Policy(_) | Self::Data(_) => Account::Configuration,
+            Self::Route(_) | Self::Policy(_) | Self::Data(_) | Self::Certificates(_) => {
+                Account::Configuration
+            }
+            Self::TrustBundle(_) => Account::TrustBundles,
             Self::ClosedRoute(_) => Account::ClosedRoutes,
             Self::Backend(_) => Account::Endpoints,
         }
@@ -99,7 +120,12 @@ impl Item {
 }
 
 impl Account {
-    pub(super) const ALL: [Self; 3] = [Self::Configuration, Self::ClosedRoutes, Self::Endpoints];
+    pub(super) const ALL: [Self; 4] = [
+        Self::Configuration,
+        Self::ClosedRoutes,
+        Self::Endpoints,
+        Self::TrustBundles,
+    ];
 }
 
 impl Used {
@@ -153,7 +179,7 @@ impl Ledger {
         };
         let limit = match account {
             Account::Endpoints => limit.max(tenant.endpoints_peak),
-            Account::Configuration | Account::ClosedRoutes => limit,
+            Account::Configuration | Account::ClosedRoutes | Account::TrustBundles => limit,
         };
         limit.saturating_sub(tenant.used.of(account))
     }

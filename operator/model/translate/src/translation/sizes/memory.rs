@@ -33,7 +33,7 @@ impl Memory {
         match account {
             Account::Configuration => bytes / 8 * 3,
             Account::Endpoints => bytes / 8,
-            Account::ClosedRoutes => bytes / 16,
+            Account::ClosedRoutes | Account::TrustBundles => bytes / 16,
         }
     }
 }

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{Name, RouteKey};
+use api::{CertificateKey, Name, RouteKey};
 use api_snapshot::config::PolicySpec;
 use api_snapshot::{
-    Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encoded_len,
+    Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, encode, encoded_len,
 };
-use operator_index::Index;
+use operator_index::{Index, Parent};
 
+use super::ServedCertificates;
 use super::estimate::{self, ENDPOINT_BYTES, RouteSize};
 use super::ledger::{Account, Item};
 use super::routes::is_closed;
@@ -26,23 +27,38 @@ impl Translation {
         let settled = self.namespaces_within_limits();
         let is_needed =
             |item: &Item| !settled.contains(item.namespace()) || self.sizes.ledger.held(item) == 0;
-        let mut sizes = self.sizes_of_entries(view, committed, is_needed);
+        let (mut sizes, mut certificates) = self.sizes_of_entries(view, committed, is_needed);
+        sizes.extend(certificates.iter().map(|(parent, keys)| {
+            let sizes = keys
+                .iter()
+                .filter_map(|key| certificate_bytes(committed, key));
+            (Item::certificates(parent), sizes.sum())
+        }));
         sizes.extend(committed.facts().iter().filter_map(|(key, value)| {
             let item = match decode("fact key", key).ok()? {
                 FactKey::Backend(key) => Item::Backend(key),
                 FactKey::PolicyData(key) => Item::Data(Box::new(key)),
+                FactKey::TrustBundle(key) => Item::trust_bundle(&key)?,
                 _ => return None,
             };
             let value = is_needed(&item).then_some(value)?;
             let bytes = match decode("fact", value).ok()? {
                 Fact::Backend(backend) => backend.endpoints.len() * ENDPOINT_BYTES,
                 Fact::PolicyData(data) => estimate::of_data(encoded_len(&data)),
+                Fact::TrustBundle(bundle) => estimate::of_trust_bundle(&bundle),
                 _ => return None,
             };
             Some((item, bytes))
         }));
         let outdated = self.sizes.ledger.restore(view, &settled, sizes);
+        // A follower can have translated certificates that no shard has.
+        for item in &outdated {
+            if let Item::Certificates(parent) = item {
+                certificates.entry((**parent).clone()).or_default();
+            }
+        }
         self.sizes.due.extend(outdated);
+        self.sizes.served_certificates = certificates;
     }
 
     /// Returns the namespaces of the tenants whose translated objects all fit in each pool.
@@ -59,18 +75,19 @@ impl Translation {
             .collect()
     }
 
-    /// Returns the sizes of the committed routes and policies.
+    /// Returns the sizes of the committed routes and policies, and the certificates of listeners.
     fn sizes_of_entries(
         &self,
         view: &Index,
         committed: &RoutingSnapshot,
         is_needed: impl Fn(&Item) -> bool,
-    ) -> BTreeMap<Item, usize> {
+    ) -> (BTreeMap<Item, usize>, ServedCertificates) {
+        let mut certificates = ServedCertificates::new();
         let mut sizes = BTreeMap::new();
         let mut routes: BTreeMap<RouteKey, RouteSize> = BTreeMap::new();
         let mut closed = BTreeSet::new();
-        let chains = committed.gateways().map(|(_, chain)| chain);
-        for chain in chains.filter(|chain| !chain.removed_at_tip()) {
+        let chains = committed.gateways();
+        for (gateway, chain) in chains.filter(|(_, chain)| !chain.removed_at_tip()) {
             for (key, value) in chain.tip_entries().iter() {
                 match decode("entry key", key) {
                     Ok(GatewayEntryKey::Rule(route, _)) => {
@@ -82,6 +99,16 @@ impl Translation {
                                 .entry(route)
                                 .or_default()
                                 .add_rule(&rule, value.len());
+                        }
+                    }
+                    Ok(GatewayEntryKey::Listener(key)) => {
+                        let parent = Parent::of_owner(gateway, &key.owner);
+                        if is_needed(&Item::certificates(&parent))
+                            && let Ok(GatewayEntry::Listener(listener)) = decode("entry", value)
+                            && !listener.certificates.is_empty()
+                        {
+                            let keys = certificates.entry(parent).or_default();
+                            keys.extend(listener.certificates);
                         }
                     }
                     Ok(GatewayEntryKey::Policy(key, _)) => {
@@ -114,7 +141,7 @@ impl Translation {
                 (Item::Route(key), bytes)
             }
         }));
-        sizes
+        (sizes, certificates)
     }
 }
 
@@ -122,6 +149,14 @@ impl Translation {
 fn served_policy(value: &[u8]) -> Option<PolicySpec> {
     match decode("entry", value).ok()? {
         GatewayEntry::Policy(policy) if !policy.is_refusal() => Some(policy),
+        _ => None,
+    }
+}
+
+fn certificate_bytes(committed: &RoutingSnapshot, key: &CertificateKey) -> Option<usize> {
+    let key = encode(&FactKey::Certificate(key.clone()));
+    match decode("fact", committed.facts().value(&key)?).ok()? {
+        Fact::Certificate(certificate) => Some(estimate::of_certificate(&certificate)),
         _ => None,
     }
 }

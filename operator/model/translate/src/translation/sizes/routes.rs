@@ -74,7 +74,7 @@ impl Translation {
     }
 
     /// Gives a route its room, and returns what is served: the first that fits of `newest`, the
-    /// version before it, its closed rules, and nothing.
+    /// version before it, and its closed rules. If none fits, its hosts are closed.
     pub(in crate::translation) fn fit_route(
         &mut self,
         view: &Index,
@@ -83,6 +83,9 @@ impl Translation {
         update: &mut Update,
     ) -> Version {
         let (item, closed_item) = (Item::Route(key.clone()), Item::ClosedRoute(key.clone()));
+        // The decision below sets them again.
+        self.sizes.ledger.set_refusal(view, &closed_item, None);
+        self.sizes.closed_hosts.remove(key);
         let bytes = newest.bytes();
         let gateways: Vec<GatewayKey> = newest.encoded.keys().cloned().collect();
         let lacks_room = self.lacks_room(view, &item, bytes, &gateways);
@@ -127,12 +130,27 @@ impl Translation {
                 ..refused
             };
             let mut version = self.version(view, key, output, update);
-            let lacks_room = self.lacks_room(view, &closed_item, version.bytes(), &gateways);
-            if lacks_room.is_some_and(|memory| memory != Memory::Awaited) {
-                version.output.rules.clear();
-                version.encoded.clear();
+            let closed_bytes = version.bytes();
+            match self.lacks_room(view, &closed_item, closed_bytes, &gateways) {
+                None => (closed_bytes, version),
+                // They are served for now, but gain no claim to the room.
+                Some(Memory::Awaited) => (self.sizes.ledger.held(&closed_item), version),
+                Some(Memory::Bytes(_) | Memory::Unlimited) => {
+                    let refusal = Refusal {
+                        rank: Default::default(),
+                        lacking_bytes: closed_bytes,
+                        problem: problem.clone(),
+                    };
+                    self.sizes
+                        .ledger
+                        .set_refusal(view, &closed_item, Some(refusal));
+                    let rules = std::mem::take(&mut version.output.rules);
+                    let tenant = view.tenant_of(&key.namespace);
+                    self.sizes.closed_hosts.insert(key, &tenant, &rules);
+                    version.encoded.clear();
+                    (0, version)
+                }
             }
-            (version.bytes(), version)
         };
         let created_at = view.indexed_route(key).map(|route| route.created_at);
         let refusal = Refusal {
@@ -149,13 +167,11 @@ impl Translation {
     /// It has no smaller version to fall back to, so it can take its tenant to twice the limit.
     fn may_overdraw(&self, view: &Index, key: &RouteKey, bytes: usize, memory: Memory) -> bool {
         let (ledger, item) = (&self.sizes.ledger, Item::Route(key.clone()));
-        let used = ledger.used(&view.tenant_of(&key.namespace));
-        let needed = used.of(item.account()) + bytes - ledger.held(&item);
         // An edited route has a fallback until its translation ends.
         view.fallback(key).is_none()
             && ledger.guaranteed(&item) > 0
             && ledger.refusal(&item).is_none()
-            && needed / 2 <= memory.limit(item.account())
+            && self.is_within_twice_the_limit(view, &item, bytes, memory)
     }
 
     fn end_refusal(&mut self, view: &Index, key: &RouteKey) {

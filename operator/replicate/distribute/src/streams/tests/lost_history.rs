@@ -129,3 +129,16 @@ fn a_shard_serves_a_gateway_only_while_it_reads_its_level() {
     replica.deliver();
     assert_eq!(of_web(&mut old).last().unwrap(), "activate web 8");
 }
+
+#[test]
+fn the_gateways_of_a_shard_are_known_before_the_history_begins() {
+    let snapshot: Arc<RwLock<RoutingSnapshot>> = Arc::default();
+    let mut streams = Streams::new(Arc::clone(&snapshot), Arc::default());
+    let hello = hello(7, &web(), 3, SetHash::default());
+    streams.connected(SHARD, 1, hello, mpsc::channel(1).0, Duration::ZERO);
+    streams.disconnected(SHARD);
+    assert_eq!(*streams.early_hellos()[&SHARD], [web()]);
+    let begin = Command::Begin(api_snapshot::Epoch(8));
+    snapshot.write().apply(Revision(1), begin);
+    assert!(streams.early_hellos().is_empty());
+}
