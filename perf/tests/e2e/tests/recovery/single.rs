@@ -51,6 +51,28 @@ fn after_the_loss_of_all_data_no_tenant_gets_another_address() {
 }
 
 #[test]
+fn after_the_loss_of_all_data_gateways_stay_outside_the_pools_of_their_classes() {
+    let mut site = Site::new(None).start();
+    let metadata = json!({"namespace": "shardway-system", "name": "internal"});
+    let pool = json!({"apiVersion": "shardway.dev/v1alpha1", "kind": "ShardPool", "metadata": metadata, "spec": {"shards": 2}});
+    site.write("pool", &pool);
+    // `z` waits for a pool without running shards, and the class of `y` is refused.
+    for (tenant, pool) in [("z", "internal"), ("y", "missing")] {
+        let reference = json!({"group": "shardway.dev", "kind": "ShardPool", "namespace": "shardway-system", "name": pool});
+        let spec = json!({"controllerName": "shardway.dev/gateway-controller", "parametersRef": reference});
+        let class = json!({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": pool}, "spec": spec});
+        site.write(pool, &class);
+        let mut gateway = marked::gateway(tenant, tenant, 1);
+        gateway["spec"]["gatewayClassName"] = json!(pool);
+        site.write(tenant, &gateway);
+    }
+    site.lose(0);
+    site.start_all();
+    site.change("y");
+    site.change("z");
+}
+
+#[test]
 fn an_invalid_policy_keeps_its_restriction_after_a_restart() {
     let mut site = Site::new(None).start();
     site.write_policy(json!({"limits": {"headerSize": "4Ki"}}));
