@@ -37,7 +37,10 @@ impl Pipeline {
         self.wanted_level = spec.format_level.map(api_snapshot::Level);
     }
 
-    pub(crate) fn mark_services_stale(&mut self, gateways: impl IntoIterator<Item = GatewayKey>) {
+    pub(crate) fn mark_services_outdated(
+        &mut self,
+        gateways: impl IntoIterator<Item = GatewayKey>,
+    ) {
         if let Some(services) = &mut self.services {
             services.mark_outdated(gateways);
         }
@@ -50,7 +53,7 @@ impl Pipeline {
             .chain(self.planner.translation().gateways())
             .cloned()
             .collect();
-        self.mark_services_stale(gateways);
+        self.mark_services_outdated(gateways);
     }
 
     /// Publishes the Services of all Gateways, so that the infrastructure can delete the others.

@@ -100,7 +100,7 @@ impl Pipeline {
         let objects = gateways.iter();
         let objects = objects.flat_map(|gateway| objects_of_gateway(&self.planner, gateway));
         let objects: Vec<ObjectKey> = objects.collect();
-        self.mark_services_stale(gateways);
+        self.mark_services_outdated(gateways);
         self.commit(plan, Cause::objects(&objects)).await;
         if !self.proposer.needs_resync() {
             self.update_statuses(objects.into_iter().collect());

@@ -377,7 +377,7 @@ impl Pipeline {
     ) {
         self.references_changed |=
             self.planner.versions_mut().take_named_objects_changed() || !change.gateways.is_empty();
-        self.mark_services_stale(change.gateways);
+        self.mark_services_outdated(change.gateways);
         self.commit(change.plan, cause).await;
         if self.proposer.needs_resync() {
             return; // the resync renders all statuses, with the revision that is really committed

@@ -29,7 +29,7 @@ impl Pipeline {
             } => {
                 self.commit_peers_of(&gateway).await;
                 // Its first activation adds the Gateway's shards to its Service.
-                self.mark_services_stale([gateway.clone()]);
+                self.mark_services_outdated([gateway.clone()]);
                 let progress = &mut self.status.progress;
                 let committed = progress.gateway(&gateway).map(|of| of.committed);
                 let is_newest = committed.is_some_and(|committed| committed <= revision);
@@ -84,9 +84,13 @@ impl Pipeline {
                 gateway,
                 placed,
                 serving,
+                is_active,
             } => {
-                self.mark_services_stale([gateway.clone()]);
-                self.planner.serving(&gateway, placed, serving);
+                self.mark_services_outdated([gateway.clone()]);
+                // An adopted Gateway has clients before its first activation.
+                if is_active || !self.planner.is_adopted(&gateway) {
+                    self.planner.serving(&gateway, placed, serving);
+                }
             }
             RolloutReport::Endpoints(gateway, shards) => {
                 if let Some(services) = &mut self.services {

@@ -50,7 +50,7 @@ impl Pipeline {
     /// Commits the steps of moves that are due.
     pub(crate) async fn move_gateways(&mut self) {
         let switched = self.planner.end_overlaps(self.started.elapsed());
-        self.mark_services_stale(switched);
+        self.mark_services_outdated(switched);
         loop {
             let now = self.started.elapsed();
             let next = self.planner.next_moves(&self.state.snapshot_copy(), now);
@@ -68,7 +68,7 @@ impl Pipeline {
                     tracing::warn!(gateway = %step.gateway, %port, target_port = binding.target_port, "target port is in use on the new shards; clients are refused until the endpoints have another one");
                 }
             }
-            self.mark_services_stale(steps.into_iter().map(|step| step.gateway));
+            self.mark_services_outdated(steps.into_iter().map(|step| step.gateway));
             // Before clients reach the shards that join, the pool must keep them.
             if let Some(services) = &self.services {
                 services.publish_usage(&self.planner);

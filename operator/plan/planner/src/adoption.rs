@@ -127,6 +127,20 @@ impl Planner {
             if assumed.contains(&gateway) && self.translation().served_as(&gateway).is_none() {
                 continue;
             }
+            // Its move may have begun since the last call. Ending it would restart it for ever.
+            let is_placed = |(placement, _): &Allocation| {
+                location
+                    .shards
+                    .iter()
+                    .all(|shard| placement.shards.contains(shard))
+            };
+            if assumed.contains(&gateway)
+                && self.adopted.contains(&gateway)
+                && allocations.get(&gateway).is_some_and(is_placed)
+            {
+                taken.extend(allocations.remove(&gateway).iter().flat_map(claims));
+                continue;
+            }
             let mut allocation = self.allocation_at(&gateway, location, allocations.get(&gateway));
             allocation.0.leaving = leaving.remove(&gateway).unwrap_or_default();
             if claims(&allocation).any(|claim| taken.contains(&claim)) {
@@ -243,7 +257,8 @@ impl Planner {
         let members = holders.iter().filter_map(|(member, shards)| {
             let front = index.class(&index.gateway(member)?.class_name)?.front()?;
             let pool = staying.get(&front)?.clone();
-            let shards = shards & &locations.get(&front)?.shards;
+            let range = locations.get(&front)?.shards.first()?.pool().range();
+            let shards: BTreeSet<ShardId> = shards.range(range).copied().collect();
             let is_new = !locations.contains_key(member) && self.can_adopt(committed, member);
             (is_new && !shards.is_empty()).then(|| (member.clone(), shards, pool))
         });

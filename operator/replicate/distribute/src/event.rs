@@ -119,6 +119,8 @@ pub enum RolloutReport {
         placed: Revision,
         /// The shards; all shards of the Gateway if it has no active revision.
         serving: Vec<ShardId>,
+        /// Whether it has an active revision.
+        is_active: bool,
     },
     /// The shards that can get a Gateway's traffic. Reported at each change.
     Endpoints(GatewayKey, Confirmations),

@@ -300,7 +300,9 @@ fn members_are_adopted_where_they_are_served() {
         (member(number), location)
     });
     let world = &mut site.world;
-    let plan = world.planner.adopt(&world.committed, locations.collect());
+    let plan = world
+        .planner
+        .adopt(&world.committed, locations.collect(), &Default::default());
     world.commit(plan);
     site.restart(&pool(true), Level::MAX);
     site.run(5);

@@ -169,6 +169,7 @@ impl Progress {
             gateway: gateway.clone(),
             placed: self.placed,
             serving,
+            is_active: at_least > Revision(0),
         })
     }
 

@@ -335,6 +335,7 @@ fn moving(placed: u64, serving: &[u32]) -> Effect {
         gateway: gateway(),
         placed: Revision(placed),
         serving: serving.iter().copied().map(ShardId).collect(),
+        is_active: true,
     })
 }
 
@@ -386,7 +387,13 @@ fn the_shards_that_serve_a_moving_gateway_are_reported() {
 fn a_gateway_without_an_active_revision_can_move_at_once() {
     let mut rollout = rollout(1);
     commit(&mut rollout, 5, MS);
-    assert_eq!(place(&mut rollout, &[0], &[1], 7), [moving(7, &[0, 1])]);
+    let at_once = Effect::Report(RolloutReport::Moving {
+        gateway: gateway(),
+        placed: Revision(7),
+        serving: vec![ShardId(0), ShardId(1)],
+        is_active: false,
+    });
+    assert_eq!(place(&mut rollout, &[0], &[1], 7), [at_once]);
     rollout.prepared(ShardId(0), &gateway(), Revision(5), MS * 20);
     let effects = rollout.activated(&gateway(), Revision(5), false, MS * 30);
     assert_eq!(effects, [moving(7, &[])]);
