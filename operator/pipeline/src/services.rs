@@ -381,7 +381,7 @@ impl GatewayServices {
         self.delete_unowned();
     }
 
-    /// Reports the shards that are in use, which the pool must keep. Cost: O(Gateways).
+    /// Reports the shards that are in use, which the pool must keep. Cost: O(shards).
     pub(crate) fn publish_usage(&self, planner: &Planner) {
         let highest = planner.allocator().highest_shards();
         let count_in = |number| {

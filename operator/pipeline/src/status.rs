@@ -9,7 +9,6 @@ mod pool_moves;
 mod written;
 
 use std::borrow::Cow;
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -174,11 +173,12 @@ impl StatusProjector {
     /// Also removes the statuses of objects that have none any more.
     fn render_all(&mut self, view: View<'_>, objects: impl IntoIterator<Item = ObjectKey>) {
         let now = format!("{:.0}", jiff::Timestamp::now());
-        let radii = LazyCell::new(|| view.planner.allocator().blast_radii());
         for object in objects {
             let status = match Kind::of(&object) {
                 Some(Kind::Tenant) => {
-                    let status = view.planner.tenant_status(&object.name, &radii);
+                    let tenant = api::TenantId::Tenant(object.name.to_string());
+                    let radii = [(&tenant, view.planner.allocator().blast_radius(&tenant))];
+                    let status = view.planner.tenant_status(&object.name, &radii.into());
                     self.render_tenant(&object.name, status)
                 }
                 Some(Kind::Ingress) => self.render_ingress(view, &object),

@@ -179,7 +179,10 @@ impl Allocator {
         allocation.is_released = false;
         self.set_tenant(gateway, &mut allocation, request);
         if allocation.shards.is_empty() {
+            let before = allocation.all_shards();
             allocation.shards = self.select_shards(&allocation);
+            self.occupancy
+                .replace_shards(&before, &allocation.all_shards());
         }
         let shards = allocation.all_shards();
         let before = std::mem::take(&mut allocation.bindings);
@@ -288,10 +291,15 @@ impl Allocator {
     /// Removes the allocation of a released Gateway without unneeded bindings.
     fn remove_if_unused(&mut self, gateway: &GatewayKey) {
         let is_unused = |a: &Allocation| a.is_released && a.unneeded.is_empty();
-        if self.allocations.get(gateway).is_some_and(is_unused)
-            && let Some(allocation) = self.allocations.remove(gateway)
-            && let Some(address) = allocation.address
-        {
+        let is_unused = self.allocations.get(gateway).is_some_and(is_unused);
+        let Some(allocation) = is_unused
+            .then(|| self.allocations.remove(gateway))
+            .flatten()
+        else {
+            return;
+        };
+        self.occupancy.replace_shards(&allocation.all_shards(), &[]);
+        if let Some(address) = allocation.address {
             let position = match self.address_mode {
                 AddressMode::Direct { range, .. } => range.position(address),
                 AddressMode::Services => None,

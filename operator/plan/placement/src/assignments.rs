@@ -6,6 +6,7 @@
 //! Source: Mirrokni, Thorup, Zadimoghaddam, "Consistent hashing with bounded loads" (2018).
 
 mod balance;
+mod blast_radius;
 mod dedicated;
 mod load;
 mod members;
@@ -17,7 +18,9 @@ use std::num::NonZeroU64;
 use api::{ShardId, TenantId};
 use api_snapshot::tenancy::{Sharing, Tier};
 
-pub use self::balance::{BlastRadius, TenantMove, sum_blast_radii};
+pub use self::balance::TenantMove;
+use self::blast_radius::Combinations;
+pub use self::blast_radius::{BlastRadius, sum_blast_radii};
 pub use self::load::{Limit, Resource, Shortage};
 use crate::rendezvous::by_weight;
 
@@ -91,6 +94,8 @@ pub struct Assignments {
     /// See [`Assignments::set_common_kept_from_widening`].
     common_kept_from_widening: usize,
     loads: BTreeMap<ShardId, u64>,
+    combinations: Combinations,
+    gateways: usize,
     /// Tenants whose fact may have changed.
     changed: BTreeSet<TenantId>,
     /// Whether existing Gateways may have to move.
@@ -154,13 +159,9 @@ impl Assignments {
         self.assign_all(&common_before);
     }
 
-    /// Number of its Gateways. Cost: O(tenants).
+    /// Number of its Gateways.
     pub fn gateways(&self) -> usize {
-        let counts = self
-            .tenants
-            .values()
-            .map(|assignment| assignment.gateways as usize);
-        counts.sum()
+        self.gateways
     }
 
     /// Sets [`Assignment::widened_to`]. The tenant keeps its shards as far as possible.
@@ -351,7 +352,7 @@ impl Assignments {
         self.changed.insert(tenant.clone());
     }
 
-    /// Changes an assignment, and with it the loads of its shards.
+    /// Changes an assignment, and with it the loads of its shards and the sums of the pool.
     fn change(&mut self, tenant: &TenantId, change: impl FnOnce(&mut Assignment)) {
         let Some(assignment) = self.tenants.get_mut(tenant) else {
             return;
@@ -359,7 +360,11 @@ impl Assignments {
         for shard in &assignment.shards {
             *self.loads.entry(*shard).or_default() -= assignment.load(self.table_bytes_per_load);
         }
+        self.gateways -= assignment.gateways as usize;
+        self.combinations.remove(assignment);
         change(assignment);
+        self.gateways += assignment.gateways as usize;
+        self.combinations.insert(assignment);
         for shard in &assignment.shards {
             *self.loads.entry(*shard).or_default() += assignment.load(self.table_bytes_per_load);
         }

@@ -75,7 +75,7 @@ impl TenantStatus {
 }
 
 impl Planner {
-    /// The status of a Tenant; `None` if it does not exist, or another installation writes it. `radii` are those of all tenants.
+    /// The status of a Tenant; `None` if it does not exist, or another installation writes it. `radii` must contain its own.
     pub fn tenant_status(
         &self,
         name: &str,
@@ -149,14 +149,18 @@ impl Planner {
         let misplaced = self
             .lacks_shards(&id)
             .or_else(|| self.lacks_own_gateway(&id));
+        let has_unsharded = self.allocator.pools().any(|(_, pool)| {
+            let assignment = pool.tenants().get(&id);
+            assignment.is_some_and(|assignment| pool.unsharded_members(assignment) > 0)
+        });
+        let placed = if has_unsharded {
+            "the tier is in effect, except on the shared address: it is not sharded, so its Gateways run on all common shards"
+        } else {
+            "the tier is in effect"
+        };
         let conditions = vec![
             accepted,
-            condition(
-                types::PLACED,
-                Reason::Placed,
-                "the tier is in effect",
-                misplaced,
-            ),
+            condition(types::PLACED, Reason::Placed, placed, misplaced),
             condition(
                 types::WITHIN_QUOTA,
                 Reason::WithinQuota,

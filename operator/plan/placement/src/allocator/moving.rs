@@ -46,6 +46,7 @@ impl Allocator {
         let in_use = self.ports_in_use(gateway);
         let mut allocation = self.allocations.remove(gateway)?;
         self.occupancy.release(&allocation);
+        let before = allocation.all_shards();
         let joins = |shard: &&ShardId| !allocation.shards.contains(*shard);
         let joining = destination.iter().filter(joins).copied().collect();
         // A shard that was joining may have been leaving before that, and may still receive traffic. So it must leave.
@@ -56,6 +57,8 @@ impl Allocator {
         allocation.leaving.sort_unstable();
         allocation.joining = joining;
         allocation.destination = destination;
+        self.occupancy
+            .replace_shards(&before, &allocation.all_shards());
         let bindings = self.resolve_port_conflicts(gateway, &mut allocation);
         let placement = allocation.placement();
         self.allocations.insert(gateway.clone(), allocation);
@@ -148,7 +151,10 @@ impl Allocator {
         let in_use = self.ports_in_use(gateway);
         if let Some(allocation) = self.allocations.get_mut(gateway) {
             self.occupancy.release(allocation);
+            let before = allocation.all_shards();
             change(allocation);
+            self.occupancy
+                .replace_shards(&before, &allocation.all_shards());
             self.occupancy.reserve(gateway, allocation);
         }
         self.retire_unused(gateway, &in_use);

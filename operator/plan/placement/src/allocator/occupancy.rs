@@ -22,9 +22,28 @@ pub(super) struct Occupancy {
     target_ports: BTreeMap<ShardId, BTreeSet<u16>>,
     /// Number of shards on which each target port is reserved.
     target_port_counts: HashMap<u16, u32>,
+    /// Number of Gateways on each shard that has one, including those that join and leave.
+    gateway_counts: BTreeMap<ShardId, usize>,
 }
 
 impl Occupancy {
+    /// Counts a Gateway on the shards `after` instead of the shards `before`.
+    pub(super) fn replace_shards(&mut self, before: &[ShardId], after: &[ShardId]) {
+        for shard in after {
+            *self.gateway_counts.entry(*shard).or_default() += 1;
+        }
+        for shard in before {
+            if let Some(count @ 2..) = self.gateway_counts.remove(shard) {
+                self.gateway_counts.insert(*shard, count - 1);
+            }
+        }
+    }
+
+    /// The shards that have a Gateway, in ascending order.
+    pub(super) fn shards_in_use(&self) -> impl Iterator<Item = ShardId> {
+        self.gateway_counts.keys().copied()
+    }
+
     /// Reserves the addresses and ports of all bindings of a Gateway.
     pub(super) fn reserve(&mut self, gateway: &GatewayKey, allocation: &Allocation) {
         let shards = allocation.all_shards();

@@ -97,16 +97,21 @@ impl Allocator {
         sum_blast_radii(self.pools().map(|(_, pool)| pool))
     }
 
+    /// The blast radius of one tenant, summed over its pools.
+    pub fn blast_radius(&self, tenant: &TenantId) -> BlastRadius {
+        let mut sum = BlastRadius::default();
+        for (_, pool) in self.pools() {
+            sum += pool.blast_radius(tenant);
+        }
+        sum
+    }
+
     /// The highest shard of each pool that has a Gateway. A pool must not become smaller than that.
-    /// Cost: O(Gateways).
+    /// Cost: O(shards).
     pub fn highest_shards(&self) -> BTreeMap<PoolNumber, ShardId> {
         let mut highest = BTreeMap::new();
-        for allocation in self.allocations.values() {
-            let all = [&allocation.shards, &allocation.joining, &allocation.leaving];
-            for shard in all.into_iter().flatten() {
-                let known = highest.entry(shard.pool()).or_insert(*shard);
-                *known = *shard.max(known);
-            }
+        for shard in self.occupancy.shards_in_use() {
+            highest.insert(shard.pool(), shard);
         }
         highest
     }

@@ -109,6 +109,7 @@ impl Allocator {
                 self.occupancy.reserve_address(address, &gateway);
             }
             self.occupancy.reserve(&gateway, &allocation);
+            self.occupancy.replace_shards(&[], &allocation.all_shards());
             self.allocations.insert(gateway, allocation);
         }
         for pool in self.pools_mut() {

@@ -1,7 +1,6 @@
-//! Moves tenants from full shards to empty ones, and measures how they overlap.
+//! Moves tenants from full shards to empty ones.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use api::{ShardId, TenantId};
 use api_snapshot::tenancy::Tier;
@@ -18,28 +17,6 @@ pub struct TenantMove {
     pub from: ShardId,
     /// The shard that it joins.
     pub to: ShardId,
-}
-
-/// The other tenants that a failure of all shards of a tenant affects.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct BlastRadius {
-    /// Those that lose all their shards.
-    pub all_shards: usize,
-    /// Those that lose some, but not all.
-    pub some_shards: usize,
-}
-
-/// The blast radius of each tenant, summed over its pools.
-pub fn sum_blast_radii<'p>(
-    pools: impl Iterator<Item = &'p Assignments>,
-) -> BTreeMap<&'p TenantId, BlastRadius> {
-    let mut sums: BTreeMap<&TenantId, BlastRadius> = BTreeMap::new();
-    for (tenant, radius) in pools.flat_map(Assignments::blast_radii) {
-        let sum = sums.entry(tenant).or_default();
-        sum.all_shards += radius.all_shards;
-        sum.some_shards += radius.some_shards;
-    }
-    sums
 }
 
 impl Assignments {
@@ -127,31 +104,5 @@ impl Assignments {
             .filter(|from| self.keeps_spread(shards, *from, to))
             .max_by_key(|shard| self.load(*shard))?;
         (self.load(from) as f64 - half >= mean).then_some(from)
-    }
-
-    /// The blast radius of each tenant. Cost: O(tenants + combinations of shards²).
-    pub fn blast_radii(&self) -> BTreeMap<&TenantId, BlastRadius> {
-        let mut combinations: BTreeMap<Vec<ShardId>, Vec<&TenantId>> = BTreeMap::new();
-        for (tenant, assignment) in self.tenants.iter().filter(|(_, of)| of.gateways > 0) {
-            combinations
-                .entry(self.serving(assignment))
-                .or_default()
-                .push(tenant);
-        }
-        let mut radii = BTreeMap::new();
-        for (shards, tenants) in &combinations {
-            let mut radius = BlastRadius::default();
-            for (other, affected) in &combinations {
-                match other.iter().filter(|shard| shards.contains(shard)).count() {
-                    0 => {}
-                    lost if lost == other.len() => {
-                        radius.all_shards += affected.len() - usize::from(other == shards);
-                    }
-                    _ => radius.some_shards += affected.len(),
-                }
-            }
-            radii.extend(tenants.iter().map(|tenant| (*tenant, radius)));
-        }
-        radii
     }
 }

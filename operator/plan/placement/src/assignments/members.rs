@@ -17,15 +17,19 @@ impl Assignments {
         if std::mem::replace(&mut self.is_sharded, is_sharded) == is_sharded {
             return;
         }
-        let tenants = self.tenants.iter_mut();
-        for (tenant, assignment) in tenants.filter(|(_, assignment)| assignment.members > 0) {
-            if is_sharded {
-                assignment.gateways_on_all_shards -= assignment.members;
-            } else {
-                assignment.gateways_on_all_shards += assignment.members;
-            }
-            self.changed.insert(tenant.clone());
+        let tenants = self.tenants.iter();
+        let with_members = tenants.filter(|(_, assignment)| assignment.members > 0);
+        let tenants: Vec<TenantId> = with_members.map(|(tenant, _)| tenant.clone()).collect();
+        for tenant in &tenants {
+            self.change(tenant, |assignment| {
+                if is_sharded {
+                    assignment.gateways_on_all_shards -= assignment.members;
+                } else {
+                    assignment.gateways_on_all_shards += assignment.members;
+                }
+            });
         }
+        self.changed.extend(tenants);
         (self.needs_moves, self.may_be_crowded) = (true, true);
     }
 

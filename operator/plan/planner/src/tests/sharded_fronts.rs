@@ -99,6 +99,11 @@ impl Site {
         }
     }
 
+    fn radius(&self, number: u32) -> operator_placement::BlastRadius {
+        let tenant = TenantId::Namespace(format!("n{number}"));
+        self.world.planner.allocator().blast_radius(&tenant)
+    }
+
     /// The different numbers of shards that have a member.
     fn widths(&self) -> Vec<usize> {
         let placements = (0..MEMBERS).map(|number| self.placement(&member(number)));
@@ -155,6 +160,10 @@ impl Site {
 
     /// Each shard that gets clients has each member, or can pass its connections on.
     fn assert_each_member_is_reachable(&self) {
+        let allocator = self.world.planner.allocator();
+        let placements = allocator.gateways().map(|gateway| self.placement(gateway));
+        let highest = placements.flat_map(|placed| placed.all_shards()).max();
+        assert_eq!(allocator.highest_shards().into_values().next(), highest);
         let can_pass_on = self.front_fact().is_some() && self.fact(&FactKey::Peers).is_some();
         for number in (0..MEMBERS).filter(|_| !can_pass_on) {
             let placed = self.placement(&member(number));
@@ -171,12 +180,16 @@ fn members_leave_the_other_shards_and_return_while_each_stays_reachable() {
     site.run(5);
     assert_eq!((site.widths(), site.front_fact()), (vec![6], None));
     assert_eq!(site.fact(&FactKey::Peers), None);
+    assert_eq!(site.radius(0).all_shards, MEMBERS as usize);
 
     site.world.change(events(&pool(true)));
     assert!(site.front_fact().is_some());
     site.run(5);
     assert_eq!(site.widths(), [2]);
     assert_eq!(site.placement(&front()).shards.len(), 6);
+    let own = site.placement(&member(0));
+    let twins = (1..MEMBERS).filter(|number| site.placement(&member(*number)) == own);
+    assert_eq!(site.radius(0).all_shards, twins.count());
     let tenant = FactKey::Tenant(TenantId::Namespace("n0".into()));
     let Some(Fact::Tenant(tenant)) = site.fact(&tenant) else {
         panic!("no fact");
@@ -342,4 +355,16 @@ fn the_fact_goes_with_its_front() {
     world.commit(plan);
     world.activate();
     assert_eq!(site.front_fact(), None);
+}
+
+#[test]
+fn the_status_of_a_tenant_says_where_its_tier_has_no_effect() {
+    let tenant = "\n---\n{apiVersion: v1, kind: Namespace, metadata: {name: n0, labels: {of: a}}}
+---\n{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: a}, spec: {namespaces: {matchLabels: {of: a}}}}";
+    for is_sharded in [false, true] {
+        let site = Site::new(&(pool(is_sharded) + tenant), Level::MAX);
+        let status = site.world.planner.tenant_status("a", &BTreeMap::new());
+        let text = status.unwrap().to_json().to_string();
+        assert_eq!(text.contains("it is not sharded"), !is_sharded, "{text}");
+    }
 }

@@ -587,7 +587,7 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
         ],
         Reason::Placed => vec![
             yes(types::PLACED, "Tenant",
-                "The tier is in effect."),
+                "The tier is in effect. The message says if a shared address is an exception."),
         ],
         Reason::PortUnavailable => vec![
             no(types::ACCEPTED, "listener",
