@@ -1,4 +1,4 @@
-//! Memory of open connections. The allocator counts the whole process, so this must be its only test.
+//! Memory of open connections and of a directory. The allocator counts the whole process, so this must be its only test.
 #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
 
 mod support;
@@ -9,7 +9,10 @@ use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use api::{GatewayKey, ListenerOwner, ShardId, TenantId};
+use api_snapshot::directory::{MemberLocation, SharedName};
 use api_snapshot::facts::BackendProtocol;
+use api_snapshot::{Fact, FactKey};
 use support::{
     Scripted, Shard, certificate, http2_over_tls, listener, rule, set_certificate, wait_for,
 };
@@ -18,6 +21,7 @@ use support::{
 const LARGE: usize = 12 * 1024;
 
 static LARGE_BLOCKS: AtomicUsize = AtomicUsize::new(0);
+static BYTES: AtomicUsize = AtomicUsize::new(0);
 
 struct Counting;
 
@@ -25,6 +29,7 @@ struct Counting;
 // SAFETY: every call goes to the system's allocator with the same arguments.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        BYTES.fetch_add(layout.size(), Ordering::SeqCst);
         if layout.size() >= LARGE {
             LARGE_BLOCKS.fetch_add(1, Ordering::SeqCst);
         }
@@ -33,6 +38,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        BYTES.fetch_sub(layout.size(), Ordering::SeqCst);
         if layout.size() >= LARGE {
             LARGE_BLOCKS.fetch_sub(1, Ordering::SeqCst);
         }
@@ -45,6 +51,46 @@ unsafe impl GlobalAlloc for Counting {
 static ALLOCATOR: Counting = Counting;
 
 #[test]
+fn connections_and_directories_are_small() {
+    a_connection_does_not_keep_its_client_hello();
+    a_member_with_three_names_needs_less_than_a_kilobyte();
+}
+
+fn a_member_with_three_names_needs_less_than_a_kilobyte() {
+    const MEMBERS: usize = 10_000;
+    let shard = Shard::of(support::refusing());
+    let before = BYTES.load(Ordering::SeqCst);
+    for number in 0..MEMBERS {
+        let tenant = format!("tenant-{number}");
+        let (front, member) = (shard.gateway.clone(), GatewayKey::new(&tenant, "edge"));
+        let names = ["api", "shop", "www"].into_iter().flat_map(|label| {
+            [80, 443].map(|port| SharedName {
+                hostname: format!("{label}.{tenant}.example.com"),
+                port,
+                is_tls: port == 443,
+            })
+        });
+        let key = FactKey::MemberNames {
+            front: front.clone(),
+            member: member.clone(),
+            owner: ListenerOwner::Gateway,
+        };
+        shard
+            .plane
+            .set_policy_fact(&key, Some(Fact::MemberNames(names.collect())));
+        let location = MemberLocation {
+            tenant: TenantId::Namespace(tenant),
+            shards: vec![ShardId(1), ShardId(2)],
+        };
+        let key = FactKey::Member { front, member };
+        shard
+            .plane
+            .set_policy_fact(&key, Some(Fact::Member(location)));
+    }
+    let bytes = BYTES.load(Ordering::SeqCst).saturating_sub(before) / MEMBERS;
+    assert!(bytes < 1024, "{bytes}, was 765");
+}
+
 fn a_connection_does_not_keep_its_client_hello() {
     let backend = Scripted::ok();
     let certificate = certificate("a.test");

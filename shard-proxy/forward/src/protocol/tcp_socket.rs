@@ -4,7 +4,7 @@
 //! tokio's `TcpStream` always watches both directions, so it causes that wake-up for each connection.
 
 use std::io::{self, ErrorKind, IoSlice};
-use std::net::{Shutdown, SocketAddr, TcpStream};
+use std::net::{IpAddr, Shutdown, SocketAddr, TcpStream};
 use std::ops::Deref;
 use std::os::fd::{AsRawFd, RawFd};
 use std::pin::Pin;
@@ -12,8 +12,8 @@ use std::task::{Context, Poll, Waker, ready};
 
 use rustix::io::Errno;
 use rustix::net::{
-    AddressFamily, RecvFlags, SendAncillaryBuffer, SendFlags, SocketFlags, SocketType, connect,
-    recv, send, sendmsg, socket_with,
+    AddressFamily, RecvFlags, SendAncillaryBuffer, SendFlags, SocketFlags, SocketType, bind,
+    connect, recv, send, sendmsg, socket_with, sockopt,
 };
 use tokio::io::unix::{AsyncFd, AsyncFdReadyGuard};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
@@ -45,13 +45,23 @@ impl TcpSocket {
     }
 
     /// Opens a connection. Cancel safe.
-    pub(crate) async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let family = match address {
-            SocketAddr::V4(_) => AddressFamily::INET,
-            SocketAddr::V6(_) => AddressFamily::INET6,
+    pub(crate) fn connect(address: SocketAddr) -> impl Future<Output = io::Result<Self>> {
+        Self::connect_from(None, address)
+    }
+
+    /// As [`TcpSocket::connect`], with a local port. A closed connection to the same address can
+    /// still have that port (`TIME_WAIT`); the kernel itself would not choose it for a minute.
+    pub(crate) async fn connect_from(port: Option<u16>, address: SocketAddr) -> io::Result<Self> {
+        let (family, any) = match address {
+            SocketAddr::V4(_) => (AddressFamily::INET, IpAddr::from([0_u8; 4])),
+            SocketAddr::V6(_) => (AddressFamily::INET6, IpAddr::from([0_u8; 16])),
         };
         let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
         let socket = socket_with(family, SocketType::STREAM, flags, None)?;
+        if let Some(port) = port {
+            sockopt::set_socket_reuseaddr(&socket, true)?;
+            bind(&socket, &SocketAddr::new(any, port))?;
+        }
         match connect(&socket, &address) {
             Ok(()) | Err(Errno::INPROGRESS) => {}
             Err(error) => return Err(error.into()),
@@ -336,6 +346,24 @@ mod tests {
             tokio::time::timeout(Duration::from_secs(60), reading).await??
         };
         LocalSet::new().run_until(test).await
+    }
+
+    #[tokio::test]
+    async fn a_chosen_port_can_be_used_again_right_after_its_close() -> io::Result<()> {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+        let mut port = 0;
+        for _ in 0..3 {
+            let mut near = TcpSocket::connect_from(Some(port), listener.local_addr()?).await?;
+            let (mut far, peer) = listener.accept().await?;
+            assert!(port == 0 || port == peer.port());
+            port = peer.port();
+            // The side that ends first keeps the port.
+            near.shutdown().await?;
+            assert_eq!(far.read(&mut [0]).await?, 0);
+            drop(far);
+            assert_eq!(near.read(&mut [0]).await?, 0);
+        }
+        Ok(())
     }
 
     #[tokio::test]

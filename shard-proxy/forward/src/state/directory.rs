@@ -1,7 +1,7 @@
 //! The directory of a sharded front: which member has a name, and which shards serve it. [pure]
 //!
-//! Each shard has the names of all members, so a name costs about 130 bytes. A change copies only
-//! one path of the tree, and workers keep reading the previous version.
+//! Each shard has the names of all members, so they must be small: `tests/memory.rs` has the
+//! figure. A change copies one path of the tree, and workers keep reading the previous version.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::BuildHasher;

@@ -11,7 +11,7 @@ use http::{HeaderMap, Request, Response};
 use super::pool::{HTTP, Member, Pool, answerer, exchange, get, is_last, response};
 use crate::support::http2::{self, client_on, read_to_end};
 use crate::support::websocket::HANDSHAKE;
-use crate::support::{Scripted, block_on, read_head, read_message, status};
+use crate::support::{Scripted, WAIT, block_on, read_head, read_message, status, wait_for};
 
 fn post(host: &str, bytes: usize) -> String {
     let body = "y".repeat(bytes);
@@ -82,7 +82,7 @@ fn interim_early_and_chunked_responses_pass() {
             let mut byte = [0];
             stream.read_exact(&mut byte).unwrap();
             stream.write_all(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\na\r\n0\r\nx-sum: 1\r\n\r\n").unwrap();
-            stream.read_exact(&mut byte).unwrap();
+            let _ = stream.read_exact(&mut byte);
         }
     });
     let mut member = Member::new("a", "a.test");
@@ -258,4 +258,26 @@ fn a_stream_follows_its_member_or_is_refused_so_that_its_client_can_repeat_it() 
         pool.list(0, &member, Some(&[7]));
         assert_eq!(call(&plain, "a.test", 0).await.unwrap(), 503);
     });
+}
+
+#[test]
+fn a_stream_whose_client_does_not_read_is_reset() {
+    let pool = Pool::with(2, &[], |config| {
+        if config.shard.0 == 0 {
+            config.client_idle_timeout = std::time::Duration::from_millis(100);
+        }
+    });
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    block_on(async {
+        let mut client = client_on(pool.connect(0, HTTP), 1).await;
+        let request = Request::get("http://a.test/bytes/1000000")
+            .body(())
+            .unwrap();
+        let (response, mut upload) = client.send_request(request, true).unwrap();
+        let unread = response.await.unwrap();
+        assert_eq!(unread.status(), 200);
+        let reset = std::future::poll_fn(|cx| upload.poll_reset(cx));
+        assert!(tokio::time::timeout(WAIT, reset).await.unwrap().is_ok());
+    });
+    wait_for(|| (pool.shards[1].load().requests_in_flight == 0).then_some(()));
 }

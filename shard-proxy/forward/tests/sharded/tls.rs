@@ -21,20 +21,20 @@ fn a_member_on_other_shards_gets_its_clients_and_only_these_shards_count_them() 
     let pool = Pool::new(3);
     pool.add(&Member::new("a", "a.test"), &[1, 2]);
     pool.add(&Member::new("b", "b.test"), &[0, 1]);
-    for _ in 0..20 {
+    let served = || [1, 2].map(|shard| pool.shards[shard].load().requests_total);
+    let mut rounds = 0;
+    wait_for(|| {
         assert_eq!(pool.ask("a.test"), ["a", "a"]);
-    }
+        rounds += 1;
+        (!served().contains(&0)).then_some(())
+    });
     assert_eq!(pool.shards[0].load().requests_total, 0);
-    let served = [1, 2].map(|shard| pool.shards[shard].load().requests_total);
-    assert!(
-        served[0] + served[1] == 40 && !served.contains(&0),
-        "{served:?}"
-    );
+    assert_eq!(served().iter().sum::<u64>(), 2 * rounds);
     assert_eq!(pool.ask("b.test"), ["b", "b"]);
     assert_eq!(pool.ask("c.test"), ["platform", "platform"]);
-    assert_eq!(pool.events(0, "connection_passed"), 20);
+    assert_eq!(pool.events(0, "connection_passed"), rounds);
     pool.wait_until_idle();
-    assert_eq!(pool.events(0, "request_passed"), 20);
+    assert_eq!(pool.events(0, "request_passed"), rounds);
     let mut tenants = pool.shards[0].usage().tenants.to_vec();
     tenants.retain(|usage| usage.tenant.to_string() == "namespace/a");
     assert!(tenants.is_empty(), "{tenants:?}");

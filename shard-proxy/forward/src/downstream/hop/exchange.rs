@@ -1,6 +1,7 @@
 //! One handshake with one shard: for a hop, or for the notice of a drain.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -14,6 +15,9 @@ use crate::base::hop_events::HopEvent;
 use crate::protocol::tcp_socket::TcpSocket;
 use crate::state::context::{Client, HopTarget, Socket, Worker};
 
+/// Above the ports from which Linux chooses by default.
+const SPARE_PORTS: RangeInclusive<u16> = 61_000..=65_535;
+const SPARE_ATTEMPTS: usize = 4;
 const NOTICE_ATTEMPTS: usize = 3;
 const NOTICE_PAUSE: Duration = Duration::from_millis(200);
 
@@ -26,7 +30,7 @@ impl HopTarget {
         client: Option<PassedClient>,
     ) -> Result<(TcpSocket, Answer), HopEvent> {
         let asking = async {
-            let mut stream = TcpSocket::connect(self.address).await?;
+            let mut stream = self.connect(worker).await?;
             stream.set_nodelay(true)?;
             #[cfg(target_os = "linux")]
             socket2::SockRef::from(&*stream)
@@ -58,6 +62,24 @@ impl HopTarget {
             }
             Err(_) => Err(HopEvent::TimedOut),
         }
+    }
+
+    /// All hops to a shard have one destination, and each keeps its port for a minute after its
+    /// close. So 500 new connections each second would use up the kernel's ports.
+    async fn connect(self, worker: &Worker) -> io::Result<TcpSocket> {
+        let mut connected = TcpSocket::connect(self.address).await;
+        for _ in 0..SPARE_ATTEMPTS {
+            let kind = connected.as_ref().err().map(io::Error::kind);
+            if !matches!(
+                kind,
+                Some(io::ErrorKind::AddrNotAvailable | io::ErrorKind::AddrInUse)
+            ) {
+                break;
+            }
+            let port = SPARE_PORTS.start() + (worker.random() % SPARE_PORTS.len() as u64) as u16;
+            connected = TcpSocket::connect_from(Some(port), self.address).await;
+        }
+        connected
     }
 
     /// Tells the shard the phase of the client's socket, unless another hop has done so.
