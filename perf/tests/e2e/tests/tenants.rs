@@ -119,6 +119,46 @@ fn the_server_name_selects_a_member_and_no_other_host_is_reachable_with_it() {
     Clients::of_shared_address(&up).wait_for(GLOBEX, "HTTP/1.1 404");
 }
 
+#[test]
+fn each_shard_answers_for_a_member_while_its_address_becomes_sharded_and_whole_again() {
+    let up = Up::start("tenants");
+    let (.., target_port) = up.binding("shardway-system", "shared", 80);
+    let shards = [0, 1].map(|shard| Clients {
+        up: &up,
+        address: format!("{}:{target_port}", up.shard_address(shard)),
+    });
+    for clients in &shards {
+        clients.wait_for(PREVIEW, "HTTP/1.1 200");
+    }
+    let hops = || -> u64 {
+        let admin = "$(cat shard-$shard/admin.addr)";
+        let data = up.data.display();
+        let metrics = up.shell(&format!(
+            "cd {data}; for shard in 0 1; do curl -s -m 20 http://{admin}/metrics; done"
+        ));
+        let series = "shardway_proxy_hop_events_total{event=\"served\"} ";
+        let counts = metrics.lines().filter_map(|line| line.strip_prefix(series));
+        counts.map(|count| count.parse::<u64>().unwrap()).sum()
+    };
+    let is_passed_on = || {
+        let before = hops();
+        for clients in &shards {
+            let response = clients.curl(PREVIEW);
+            assert!(response.contains("\"backend\":\"preview"), "{response}");
+        }
+        hops() > before
+    };
+    assert!(!is_passed_on());
+    let pool = "{apiVersion: shardway.dev/v1alpha1, kind: ShardPool, metadata: {name: default, namespace: shardway-system},
+  spec: {shards: 2, shardsPerGateway: 1, sharedAddress: {sharded: true}}}";
+    up.edit("platform.yaml", |text| format!("{text}---\n{pool}\n"));
+    wait_for("a hop", || is_passed_on().then_some(()));
+    up.edit("platform.yaml", |text| {
+        text.replace("sharded: true", "sharded: false")
+    });
+    wait_for("the end of the hops", || (!is_passed_on()).then_some(()));
+}
+
 /// Removes the endpoints of the preview from the example.
 fn at_zero(manifest: &str, wake_timeout: &str) -> String {
     manifest
