@@ -14,11 +14,13 @@
 //! | `writers` | No replica writes to the API server after one with a later term. | each step |
 //! | `pools` | A shard has a table, a private key or a secret only of a Gateway that was accepted for its pool at some time. | each step |
 //! | `moves` | With several pools, a served Gateway keeps endpoints, and is served at each, unless one of its shards has had a fault or all data was lost. | each step |
-//! | `strays` | After 10 s without a reported problem, a shard has nothing of a Gateway that is neither in its pool nor moving from or to it. | each second |
+//! | `directory` | Each shard that gets the clients of the shared address serves each member that was served, or has its name and a shard that serves it, unless one of the two has had a fault or all data was lost. | each step |
+//! | `strays` | After 10 s without a reported problem, a shard has no table and no key of a Gateway that is not placed on it. | each second |
 //! | `freshness` | After 10 s without a reported problem, the shards serve the routes and endpoints from before that time. | each second |
 //! | `rest` | After the last fault, all shards come to serve the newest specs, and the facts are exactly those that Gateways need. Each Gateway, its keys and the settings of its Service are in its pool only, and unused pools are released. | at the end |
 
 mod committed;
+mod fronts;
 mod pools;
 mod progress;
 
@@ -29,6 +31,7 @@ use api::GatewayKey;
 use shard_proxy_table::SubTable;
 
 use self::committed::Ledger;
+use self::fronts::Reach;
 use self::pools::Continuity;
 pub(crate) use self::progress::{Freshness, at_rest};
 use crate::api_server::{ApiServer, key};
@@ -49,6 +52,7 @@ type Slices = Vec<(GatewayKey, usize, u16)>;
 pub(crate) struct Checks {
     ledger: Ledger,
     continuity: Continuity,
+    reach: Reach,
     /// A new history serves all live versions, because it has no others.
     has_lost_all: bool,
     /// The changes of the API server that were checked.
@@ -113,6 +117,9 @@ impl Checks {
         if has_changed && !self.has_lost_all && world.shards.len() > SHARDS_PER_POOL {
             self.continuity.check(world, &self.slices)?;
         }
+        if has_changed && !self.has_lost_all && users.is_sharded.is_some() {
+            self.reach.check(world, &self.slices)?;
+        }
         Ok(())
     }
 
@@ -139,6 +146,11 @@ impl Checks {
             for rule in table
                 .rules()
                 .filter(|rule| needs_list(&rule.route.name) && !rule.backends.is_empty())
+                // With TLS, the rules of an Ingress are only on the listener for HTTPS.
+                .filter(|rule| {
+                    let mut attachments = rule.attachments().iter();
+                    attachments.any(|attachment| attachment.includes(&listener.key))
+                })
             {
                 let policies = table.policies(&listener.key, Some(rule));
                 ensure(

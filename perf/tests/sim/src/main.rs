@@ -63,7 +63,7 @@ struct Flags {
     /// Inject a fault of api/src/mutation.rs into the code
     #[arg(long, value_parser = mutation)]
     mutation: Option<Mutation>,
-    /// Plant a fault around the code, in seeds with several pools
+    /// Plant a fault around the code, in seeds with several pools or a sharded front
     #[arg(long)]
     plant: Option<Plant>,
 }

@@ -347,6 +347,7 @@ impl Running {
             ..Default::default()
         };
         planner.versions_mut().serve_ingresses(ingresses, |_, _| {});
+        planner.set_secret_seed([1; 32]);
         let pipeline = Pipeline::new(Parts {
             services: Some(services(&server, &pool)),
             planner,

@@ -1,4 +1,4 @@
-//! Faults around the product that prove the checks of pools, as the mutations do within it.
+//! Faults around the product that prove the checks of pools and of sharded fronts, as the mutations do within it.
 
 use std::sync::OnceLock;
 
@@ -16,6 +16,8 @@ pub(crate) enum Plant {
     KeepKeys,
     /// A shard does not open the ports of a Gateway that moves to it
     SkipPorts,
+    /// A shard ignores where the members of a sharded front move
+    KeepLocations,
 }
 
 impl Plant {

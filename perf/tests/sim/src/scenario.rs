@@ -21,7 +21,8 @@ use crate::world::{POOLS, SHARDS_PER_POOL, TICK, World};
 
 /// Seconds within which the system must come to rest.
 const REST_SECONDS_MAX: u32 = 180;
-/// Consecutive seeds that share their start. Each second start has several pools.
+/// Consecutive seeds that share their start. Each second start has several pools. The seeds from 100
+/// to 199, from 400 to 499 and so on switch the shared address between its two layouts.
 const SEEDS_PER_START: u64 = 50;
 /// The seed chooses its story directly, so that any ten seeds in a row have all of them.
 const STORIES: u64 = 10;
@@ -72,7 +73,8 @@ impl Scenario {
             .iter_mut()
             .take(SHARDS_PER_POOL)
             .for_each(|shard| shard.set_level(level));
-        let mut users = Users::new(world.api.clone(), level);
+        let is_sharded = (seed % 6 / 2 == 1).then_some(level >= Level::SHARDED_FRONTS);
+        let mut users = Users::new(world.api.clone(), level, is_sharded);
         if has_pools {
             users.add_pools(seed / 2);
         }

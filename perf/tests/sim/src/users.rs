@@ -3,6 +3,7 @@
 //! The namespaces `direct` and `staged` have that rollout, a Gateway `g` with a ClientPolicy, and the routes in [`ROUTES`]. Each also has
 //! an Ingress with an allowlist, and a route that a policy selects, which each edit renames.
 
+mod fronts;
 mod pools;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use serde_json::{Value, json};
 
+pub(crate) use self::fronts::MEMBER_SECRET;
 pub(crate) use self::pools::{MARK, Wishes};
 use crate::api_server::{ApiServer, key};
 use crate::controllers::put_pod;
@@ -46,10 +48,12 @@ pub(crate) struct Users {
     pub(crate) revisions: Vec<(Epoch, u64)>,
     pub(crate) has_rolled_back: bool,
     pub(crate) wishes: Wishes,
+    /// `sharedAddress.sharded`; `None` in a run that never sets it.
+    pub(crate) is_sharded: Option<bool>,
 }
 
 impl Users {
-    pub(crate) fn new(api: Arc<Mutex<ApiServer>>, level: Level) -> Self {
+    pub(crate) fn new(api: Arc<Mutex<ApiServer>>, level: Level, is_sharded: Option<bool>) -> Self {
         let mut users = Self {
             api,
             edits: 1,
@@ -60,6 +64,7 @@ impl Users {
             revisions: Vec::new(),
             has_rolled_back: false,
             wishes: Wishes::default(),
+            is_sharded,
         };
         users.put_pool(level, &[]);
         users.put(
@@ -72,12 +77,12 @@ impl Users {
         for place in 0..3 {
             put_pod(&mut users.api.lock(), place, ShardId(place as u32));
         }
-        let listener = shared_listener();
+        let listeners = users.shared_listeners();
         users.put(
             Kind::Gateway,
             NAMESPACE,
             "shared",
-            json!({"spec": {"gatewayClassName": "shardway", "listeners": [listener]}}),
+            json!({"spec": {"gatewayClassName": "shardway", "listeners": listeners}}),
         );
         let front = json!({"group": api::GATEWAY_GROUP, "kind": "Gateway", "namespace": NAMESPACE, "name": "shared"});
         users.put(
@@ -125,6 +130,9 @@ impl Users {
                 "office",
                 json!({"spec": office}),
             );
+            if is_sharded.is_some() {
+                users.put_certificate(namespace, MEMBER_SECRET);
+            }
             users.put_key(namespace);
             users.put_endpoints(namespace);
             ROUTES
@@ -136,6 +144,9 @@ impl Users {
 
     /// One random edit.
     pub(crate) fn edit(&mut self, random: &mut SmallRng) {
+        if self.is_sharded.is_some() && random.random_bool(0.2) {
+            return self.toggle_sharding();
+        }
         if self.has_pools() && random.random_bool(0.5) {
             return self.edit_pools(random);
         }
@@ -228,7 +239,9 @@ impl Users {
 
     pub(crate) fn put_pool(&mut self, level: Level, drained: &[u32]) {
         self.level = level;
-        self.put(Kind::ShardPool, NAMESPACE, "pool", json!({"spec": {"shards": 3, "shardsPerGateway": 2, "formatLevel": level.0, "drainedShards": drained, "loadBalancerDelaySeconds": 1, "service": {"type": "ClusterIP"}}}));
+        let mut spec = json!({"shards": 3, "shardsPerGateway": 2, "formatLevel": level.0, "drainedShards": drained, "loadBalancerDelaySeconds": 1, "service": {"type": "ClusterIP"}});
+        self.add_sharding(&mut spec);
+        self.put(Kind::ShardPool, NAMESPACE, "pool", json!({"spec": spec}));
     }
 
     fn put_route(&mut self, namespace: &'static str, name: &'static str, number: u8, suffix: &str) {
@@ -253,10 +266,14 @@ impl Users {
     fn put_other_guarded(&self, namespace: &str, number: u8, mut route: Value) {
         let service = json!({"name": route["spec"]["rules"][0]["backendRefs"][0]["name"], "port": {"number": 80}});
         let paths = json!([{"path": format!("/{number}"), "pathType": "Prefix", "backend": {"service": service}}]);
-        let ingress = json!({
+        let host = format!("shop.{namespace}.gateways.test");
+        let mut ingress = json!({
             "metadata": {"annotations": {"nginx.ingress.kubernetes.io/whitelist-source-range": "10.0.0.0/8"}},
-            "spec": {"ingressClassName": "nginx", "rules": [{"host": format!("shop.{namespace}.gateways.test"), "http": {"paths": paths}}]},
+            "spec": {"ingressClassName": "nginx", "rules": [{"host": host, "http": {"paths": paths}}]},
         });
+        if self.is_sharded.is_some() {
+            ingress["spec"]["tls"] = json!([{"hosts": [host], "secretName": MEMBER_SECRET}]);
+        }
         self.put(Kind::Ingress, namespace, "shop", ingress);
         let has_first = self
             .api
@@ -341,10 +358,6 @@ impl Users {
             .lock()
             .delete(&key(kind.info().plural, namespace, name));
     }
-}
-
-fn shared_listener() -> Value {
-    json!({"name": "http", "port": 80, "protocol": "HTTP", "hostname": "*.gateways.test"})
 }
 
 pub(crate) fn other(namespace: &str) -> &'static str {

@@ -97,6 +97,21 @@ fn each_planted_fault_is_detected_by_its_check() {
 }
 
 #[test]
+fn a_stale_directory_and_a_kept_key_of_a_member_are_detected() {
+    // The first seed only saves time.
+    for (plant, violation, first) in [
+        ("KeepLocations", "s, directory: ", 154),
+        ("KeepKeys", "the private key of direct/member", 102),
+    ] {
+        let is_detected = (first..200).chain(400..500).any(|seed| {
+            let report = sim(&format!("--seed {seed} --plant {plant}")).stderr;
+            String::from_utf8(report).unwrap().contains(violation)
+        });
+        assert!(is_detected, "{plant}");
+    }
+}
+
+#[test]
 fn a_new_leader_ends_a_move_whose_shards_have_reported_before_it_continues() {
     assert!(sim("--seed 53").status.success());
 }

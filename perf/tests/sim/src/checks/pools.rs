@@ -6,11 +6,11 @@ use api::{GatewayKey, Kind};
 use api_snapshot::{FactKey, RoutingSnapshot};
 use operator_planner::committed_fact;
 
-use super::{Checked, Slices, ensure};
+use super::{Checked, Slices, ensure, fronts};
 use crate::api_server::{ApiServer, key};
 use crate::operator::NAMESPACE;
 use crate::shard::Served;
-use crate::users::{MARK, Users};
+use crate::users::{MARK, MEMBER_SECRET, Users};
 use crate::world::{POOLS, World, pool_at};
 
 /// Checks that a shard has nothing of a Gateway that was never accepted for its pool.
@@ -71,7 +71,7 @@ fn has_own_slice(api: &ApiServer, namespace: &str, uid: &str) -> bool {
     })
 }
 
-/// The Gateways of which a shard has something although they have no shard in its pool.
+/// The Gateways of which a shard has something although they are not placed on it.
 pub(super) fn strays(
     place: usize,
     world: &World,
@@ -81,19 +81,15 @@ pub(super) fn strays(
     let (Some(id), Some((_, plane))) = (shard.id(), &shard.running) else {
         return BTreeMap::new();
     };
-    let is_in_pool = |gateway: &GatewayKey| {
-        let Some(api_snapshot::Fact::Placement(placement)) =
-            committed_fact(state, &FactKey::Placement(gateway.clone()))
-        else {
-            return false;
-        };
-        let shards = placement.all_shards();
-        shards.iter().any(|shard| shard.pool() == id.pool())
+    let is_placed = |gateway: &GatewayKey| {
+        let member = fronts::members(state)
+            .find(|member| gateway.name == MEMBER_SECRET && member.namespace == gateway.namespace);
+        fronts::shards_of(state, member.unwrap_or(gateway)).contains(&id)
     };
     let served = plane.0.lock();
     let holdings = served.holdings();
     holdings
-        .filter(|(gateway, _)| !is_in_pool(gateway))
+        .filter(|(gateway, _)| !is_placed(gateway))
         .collect()
 }
 

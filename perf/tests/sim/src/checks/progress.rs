@@ -8,7 +8,7 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{Fact, FactKey, GatewayEntry, RoutingSnapshot, decode, view};
 use operator_planner::committed_fact;
 
-use super::{Checked, edit_after, ensure, pools, served_edit, slices};
+use super::{Checked, edit_after, ensure, fronts, pools, served_edit, slices};
 use crate::api_server::key;
 use crate::determinism::now;
 use crate::network::Host;
@@ -24,7 +24,7 @@ const WINDOW: Duration = Duration::from_secs(12);
 pub(crate) struct Freshness {
     /// When it was last unreachable, or a problem was reported.
     troubled_at: [Duration; POOLS.len() * SHARDS_PER_POOL],
-    /// Since when it has had something of each Gateway of another pool.
+    /// Since when it has had something of each Gateway that is not placed on it.
     strays: [BTreeMap<GatewayKey, Duration>; POOLS.len() * SHARDS_PER_POOL],
 }
 
@@ -130,7 +130,9 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
         (0..3).all(is_current) && leader.node.members().voters.len() == 3,
         || "a replica is behind".into(),
     )?;
-    check_facts(&state)?;
+    let slices = slices(&api);
+    let is_sharded = fronts::at_rest(&state, &api, &slices)?;
+    check_facts(&state, is_sharded)?;
     // The host of each Ingress has a Gateway too, if the level permits Ingresses.
     let hosts = api
         .all("ingresses")
@@ -158,7 +160,6 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
             Some(Fact::Pin(Pin::Reverted { .. }, _))
         )
     };
-    let slices = slices(&api);
     pools::at_rest(world, users, &state, &api, &slices)?;
     for gateway in gateways {
         let chain = state
@@ -227,8 +228,11 @@ pub(crate) fn at_rest(world: &World, users: &Users) -> Checked {
     Ok(())
 }
 
-fn check_facts(state: &RoutingSnapshot) -> Checked {
+fn check_facts(state: &RoutingSnapshot, is_sharded: bool) -> Checked {
     let mut needed = BTreeSet::new();
+    if is_sharded {
+        needed.extend([FactKey::ShardedFront(fronts::front()), FactKey::Peers]);
+    }
     for (gateway, chain) in state.gateways() {
         needed.insert(FactKey::Placement(gateway.clone()));
         needed.extend(

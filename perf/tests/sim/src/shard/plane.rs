@@ -19,6 +19,7 @@ use shard_proxy_table::SubTable;
 
 use crate::determinism::now;
 use crate::plant::Plant;
+use crate::users::MEMBER_SECRET;
 
 /// All requests of a rule fail whose name ends with this.
 pub(crate) const BAD: &str = "-bad";
@@ -33,7 +34,9 @@ pub(crate) struct Served {
     pub(crate) backends: BTreeMap<BackendKey, Backend>,
     /// The certificates and secrets, each with the Gateway that uses it.
     keys: BTreeSet<(GatewayKey, &'static str)>,
-    /// Whether a table or a key has changed since the checks have looked.
+    /// The facts by which it passes connections on.
+    pub(crate) directory: BTreeMap<FactKey, Fact>,
+    /// Whether a table, a key or the directory has changed since the checks have looked.
     pub(crate) has_changed: bool,
     stages: BTreeMap<GatewayKey, (Revision, Duration)>,
 }
@@ -48,9 +51,11 @@ impl Served {
         self.keys.iter().cloned().chain(tables)
     }
 
-    /// Only the Gateway `g` of a namespace uses its keys, and it has one of each kind.
-    fn set_key(&mut self, namespace: &str, kind: &'static str, is_held: bool) {
-        let key = (GatewayKey::new(namespace, "g"), kind);
+    /// Each Gateway has at most one key of each kind. The member of a namespace, whose name is
+    /// derived, goes by the name of its Secret. All other keys are those of the Gateway `g`.
+    fn set_key(&mut self, (namespace, name): (&str, &str), kind: &'static str, is_held: bool) {
+        let user = if name == MEMBER_SECRET { name } else { "g" };
+        let key = (GatewayKey::new(namespace, user), kind);
         if is_held {
             self.keys.insert(key);
         } else if !Plant::KeepKeys.is_active() {
@@ -124,7 +129,11 @@ impl shard_proxy_subscribe::Plane for Plane {
     ) -> Vec<String> {
         let mut served = self.0.lock();
         for (key, certificate) in changes {
-            served.set_key(&key.namespace, "the private key", certificate.is_some());
+            served.set_key(
+                (&key.namespace, &key.name),
+                "the private key",
+                certificate.is_some(),
+            );
         }
         Vec::new()
     }
@@ -138,7 +147,24 @@ impl shard_proxy_subscribe::Plane for Plane {
             _ => None,
         };
         if let Some((namespace, kind)) = secret {
-            self.0.lock().set_key(namespace, kind, fact.is_some());
+            self.0
+                .lock()
+                .set_key((namespace, "g"), kind, fact.is_some());
+        }
+        if let FactKey::ShardedFront(_)
+        | FactKey::Member { .. }
+        | FactKey::MemberNames { .. }
+        | FactKey::Peers = key
+        {
+            let mut served = self.0.lock();
+            served.has_changed = true;
+            match fact {
+                Some(Fact::Member(_))
+                    if Plant::KeepLocations.is_active() && served.directory.contains_key(key) => {}
+                Some(fact) => _ = served.directory.insert(key.clone(), fact),
+                None => _ = served.directory.remove(key),
+            }
+            return;
         }
         let FactKey::Stage(gateway) = key else { return };
         let stages = &mut self.0.lock().stages;
@@ -208,6 +234,8 @@ impl shard_proxy_subscribe::Plane for Plane {
             .collect();
         ShardUsage {
             cpu_millis_max: 1000,
+            // No simulated shard connects to another one.
+            peer_address: Some(([127, 0, 0, 1], 7001).into()),
             target_ports: ports.into_iter().rev().collect(),
             stages: served
                 .stages

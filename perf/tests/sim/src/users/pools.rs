@@ -106,7 +106,7 @@ impl Users {
         self.put(Kind::Namespace, "", VAULT, json!({}));
         self.put_tenant(VAULT, Some(CLASSES[1..].to_vec()));
         for (place, gateway) in (0..).zip(movers()) {
-            self.put_certificate(&gateway.namespace);
+            self.put_certificate(&gateway.namespace, "tls");
             let is_inner =
                 gateway.namespace == VAULT || place == variant % 4 && self.level >= Level::POOLS;
             self.put_mover(gateway, CLASSES[usize::from(is_inner)]);
@@ -160,18 +160,18 @@ impl Users {
     }
 
     fn put_mover(&mut self, gateway: GatewayKey, class: &'static str) {
-        let listener = if gateway.namespace == NAMESPACE {
-            super::shared_listener()
+        let listeners = if gateway.namespace == NAMESPACE {
+            self.shared_listeners()
         } else {
             let secret = json!({"group": "", "kind": "Secret", "name": "tls"});
-            json!({
+            vec![json!({
                 "name": "https", "port": 443, "protocol": "HTTPS",
                 "tls": {"mode": "Terminate", "certificateRefs": [secret]},
                 "allowedRoutes": {"namespaces": {"from": "Same"}},
-            })
+            })]
         };
         tracing::warn!(%gateway, class, "CLASS");
-        let object = json!({"spec": {"gatewayClassName": class, "listeners": [listener]}});
+        let object = json!({"spec": {"gatewayClassName": class, "listeners": listeners}});
         self.put(Kind::Gateway, &gateway.namespace, &gateway.name, object);
         self.wishes.past_classes.insert((gateway.clone(), class));
         self.wishes.classes.insert(gateway, class);
@@ -183,6 +183,7 @@ impl Users {
             "shards": shards, "shardsPerGateway": 2, "loadBalancerDelaySeconds": 1,
             "service": {"type": "ClusterIP", "annotations": {MARK: name}},
         });
+        self.add_sharding(&mut spec);
         if shards == 0 {
             spec["autoscaling"] = json!({"maxShards": 3, "scaleInAfterSeconds": 2});
         }
@@ -233,7 +234,7 @@ impl Users {
         self.put(Kind::Tenant, "", name, json!({"spec": spec}));
     }
 
-    fn put_certificate(&self, namespace: &str) {
+    pub(super) fn put_certificate(&self, namespace: &str, name: &str) {
         let [certificate, private_key] = ["tls.crt: |", "tls.key: |"].map(|field| {
             let lines = EXAMPLE.lines().skip_while(|line| line.trim() != field);
             let lines = lines.skip(1).map_while(|line| line.strip_prefix("    "));
@@ -241,6 +242,6 @@ impl Users {
         });
         let data = json!({"tls.crt": certificate, "tls.key": private_key});
         let secret = json!({"type": "kubernetes.io/tls", "data": data});
-        self.put(Kind::Secret, namespace, "tls", secret);
+        self.put(Kind::Secret, namespace, name, secret);
     }
 }
