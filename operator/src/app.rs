@@ -373,7 +373,7 @@ fn services(
         ServiceController::start(server, pool.clone(), &config.namespaces);
     let pods = config.pod_settings()?;
     let replica = config.pod_name.clone().unwrap_or_default();
-    let pool_controller = PoolController::start(
+    let main_pool_controller = PoolController::start(
         server,
         pool.clone(),
         pods,
@@ -390,7 +390,7 @@ fn services(
     Ok(GatewayServices::new(
         service_controller,
         observed,
-        pool_controller,
+        main_pool_controller,
         workloads,
         config
             .class_finalizer

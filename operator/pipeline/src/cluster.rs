@@ -33,7 +33,7 @@ impl Pipeline {
         }
         self.planner
             .set_load_balancer_delay(spec.load_balancer_delay);
-        self.planner.set_sizing(spec.sizing.clone());
+        self.planner.set_main_sizing(spec.sizing.clone());
         self.wanted_level = spec.format_level.map(api_snapshot::Level);
     }
 

@@ -136,7 +136,7 @@ impl Pipeline {
                 .as_ref()
                 .map(GatewayServices::tenants)
                 .unwrap_or_default(),
-            sizing_of_flags: planner.sizing().cloned(),
+            sizing_of_flags: planner.main_sizing().cloned(),
             planner,
             proposer: Proposer::new(node, reports, Arc::clone(&metrics)),
             status: StatusProjector::new(statuses),

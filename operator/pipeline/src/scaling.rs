@@ -124,6 +124,6 @@ impl Pipeline {
         sizing.shards_max = sizing.shards_max.map(|max| max.min(flags.shards));
         sizing.is_limited_by_flag =
             sizing.shards.max(sizing.shards_max.unwrap_or(0)) == flags.shards;
-        self.planner.set_sizing(sizing);
+        self.planner.set_main_sizing(sizing);
     }
 }

@@ -29,7 +29,7 @@ pub struct GatewayServices {
     /// The last reports of the rollout, for Gateways with a confirmed shard.
     pub(crate) confirmations: BTreeMap<GatewayKey, Confirmations>,
     observed_services: mpsc::Receiver<ObservedService>,
-    pool_controller: PoolController,
+    main_pool_controller: PoolController,
     /// They run only while this replica leads.
     additional_pools: BTreeMap<PoolNumber, PoolController>,
     /// Set while this replica leads.
@@ -70,7 +70,7 @@ impl GatewayServices {
     pub fn new(
         service_controller: ServiceController,
         observed_services: mpsc::Receiver<ObservedService>,
-        pool_controller: PoolController,
+        main_pool_controller: PoolController,
         workloads: WorkloadScaler,
         class_finalizers: Option<ClassFinalizers>,
     ) -> Self {
@@ -78,8 +78,8 @@ impl GatewayServices {
             backend_services: BackendServices::start(service_controller.tenants()),
             service_controller,
             observed_services,
-            pool: pool_controller.specs(),
-            pool_controller,
+            pool: main_pool_controller.specs(),
+            main_pool_controller,
             additional_pools: BTreeMap::new(),
             client: None,
             workloads,
@@ -105,7 +105,7 @@ impl GatewayServices {
     /// Metrics of the writes.
     pub fn metrics(&self) -> Vec<Arc<dyn Source>> {
         let mut sources = vec![self.service_controller.metrics()];
-        sources.extend(self.pool_controller.metrics());
+        sources.extend(self.main_pool_controller.metrics());
         sources
     }
 
@@ -123,7 +123,7 @@ impl GatewayServices {
             if let Some(name) = pool.name() {
                 self.additional_pools.entry(number).or_insert_with(|| {
                     has_new_pool = true;
-                    let controller = self.pool_controller.start_additional(name, number);
+                    let controller = self.main_pool_controller.start_additional(name, number);
                     controller.lead(self.client.clone());
                     controller
                 });
@@ -147,7 +147,7 @@ impl GatewayServices {
             .additional_pools
             .iter()
             .map(|(number, controller)| (*number, controller));
-        [(PoolNumber::MAIN, &self.pool_controller)]
+        [(PoolNumber::MAIN, &self.main_pool_controller)]
             .into_iter()
             .chain(additional)
     }
@@ -194,7 +194,7 @@ impl GatewayServices {
             .chain(of_classes)
             .chain(self.workloads.failures())
             .chain(self.backend_services.failures());
-        self.pool_controller.set_failures(failures.collect());
+        self.main_pool_controller.set_failures(failures.collect());
         for controller in self.additional_pools.values() {
             controller.set_failures(Vec::new());
         }
@@ -276,7 +276,7 @@ impl GatewayServices {
         self.observed.clear();
         while self.observed_services.try_recv().is_ok() {}
         self.service_controller.lead(client.clone());
-        self.pool_controller.lead(client.clone());
+        self.main_pool_controller.lead(client.clone());
         self.additional_pools.clear();
         self.client.clone_from(&client);
         self.backend_services.lead(client.clone());
@@ -398,7 +398,7 @@ impl GatewayServices {
 
     /// Reports the target ports of all Gateways. Cost: O(Gateways).
     pub(crate) fn publish_ports(&self, planner: &Planner) {
-        if !self.pool_controller.lists_ports() {
+        if !self.main_pool_controller.lists_ports() {
             return;
         }
         let allocator = planner.allocator();

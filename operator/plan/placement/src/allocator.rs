@@ -263,7 +263,7 @@ impl Allocator {
         if let Some(tenant) = allocation.tenant.take() {
             allocation.former_tenant = Some(tenant.clone());
             let (pool, sharing) = (allocation.pool, allocation.sharing.clone());
-            self.pool_mut(pool)
+            self.pool_or_insert(pool)
                 .remove_gateway(&tenant, sharing.as_ref());
             self.roles.remove(gateway, sharing.as_ref());
         }

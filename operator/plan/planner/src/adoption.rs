@@ -383,7 +383,7 @@ impl Planner {
 
     /// An autoscaled pool can be larger than its spec.
     fn adopt_pool(&self, committed: &RoutingSnapshot, used: &BTreeSet<ShardId>, plan: &mut Plan) {
-        let (Some(highest), Some(sizing)) = (used.last(), self.sizing()) else {
+        let (Some(highest), Some(sizing)) = (used.last(), self.main_sizing()) else {
             return;
         };
         let mut pool = match committed_fact(committed, &FactKey::Pool) {

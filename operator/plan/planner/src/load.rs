@@ -29,7 +29,7 @@ impl Planner {
         let hosts = self.gateway_tenants_of_guests(reports);
         for (number, pool) in &mut self.pools.open {
             let is_moving = self.moves.is_moving_in(*number, &self.allocator);
-            let assignments = self.allocator.pool_mut(*number);
+            let assignments = self.allocator.pool_or_insert(*number);
             let own = hosts
                 .iter()
                 .filter(|((shard, _), _)| shard.pool() == *number);
@@ -102,7 +102,7 @@ impl Planner {
         for (number, pool) in &mut self.pools.open {
             if let Some(sizing) = &pool.sizing {
                 pool.scaler
-                    .apply(now, sizing, reports, self.allocator.pool_mut(*number));
+                    .apply(now, sizing, reports, self.allocator.pool_or_insert(*number));
             }
         }
     }

@@ -15,7 +15,7 @@ impl Planner {
     /// Continues the committed moves.
     pub(crate) fn restart_moves(&mut self, at: Revision) {
         self.moves.clear();
-        if self.sizing().is_some() {
+        if self.main_sizing().is_some() {
             self.moves.restart(&self.allocator, at);
         }
     }
@@ -24,7 +24,9 @@ impl Planner {
     pub fn set_zones(&mut self, zones: &BTreeMap<ShardId, String>) {
         for (shard, zone) in zones {
             if self.pool(shard.pool()).is_some() {
-                self.allocator.pool_mut(shard.pool()).set_zone(*shard, zone);
+                self.allocator
+                    .pool_or_insert(shard.pool())
+                    .set_zone(*shard, zone);
             }
         }
     }
@@ -72,7 +74,7 @@ impl Planner {
         committed: &RoutingSnapshot,
         now: Duration,
     ) -> Option<(Plan, Vec<MoveStep>)> {
-        if self.sizing().is_some() && self.allocator.take_needs_moves() {
+        if self.main_sizing().is_some() && self.allocator.take_needs_moves() {
             self.moves.plan(&self.allocator);
         }
         self.read_peers(committed);

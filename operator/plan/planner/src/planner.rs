@@ -30,7 +30,7 @@ const MOVES_MAX: usize = 50;
 /// How Gateways are placed.
 #[derive(Debug)]
 pub struct Settings {
-    /// Shards in the main pool, until [`Planner::set_sizing`] reports another number.
+    /// Shards in the main pool, until [`Planner::set_main_sizing`] reports another number.
     pub shards: u32,
     /// Shards that serve each Gateway.
     pub shards_per_gateway: usize,

@@ -30,7 +30,7 @@ impl Planner {
     }
 
     /// The settings of the main pool, once they are known.
-    pub fn sizing(&self) -> Option<&Sizing> {
+    pub fn main_sizing(&self) -> Option<&Sizing> {
         self.pool(PoolNumber::MAIN)?.sizing()
     }
 
@@ -41,7 +41,7 @@ impl Planner {
     }
 
     /// Sets the settings of the main pool. They take effect with the next [`Planner::plan_pool`].
-    pub fn set_sizing(&mut self, sizing: Sizing) {
+    pub fn set_main_sizing(&mut self, sizing: Sizing) {
         self.versions.set_rollout(sizing.rollout);
         self.set_sizing_of(PoolNumber::MAIN, sizing);
     }
@@ -163,8 +163,8 @@ impl Planner {
                     .is_none_or(|pool| pool.gateways() == 0)
                 && !self.allocator.highest_shards().contains_key(&number);
             if is_gone {
-                self.allocator.pool_mut(number).release_unused();
-                let changed = self.allocator.pool_mut(number).take_changed();
+                self.allocator.pool_or_insert(number).release_unused();
+                let changed = self.allocator.pool_or_insert(number).take_changed();
                 self.tenancy.left_closed_pools.extend(changed);
                 self.allocator.remove_pool(number);
                 self.pools.open.remove(&number);
@@ -262,7 +262,7 @@ impl Planner {
             PoolNumber(highest.map_or(1, |highest| highest.0 + 1))
         });
         self.pools.numbers.entry(name.clone()).or_insert(number);
-        self.allocator.pool_mut(number);
+        self.allocator.pool_or_insert(number);
         let object = self.additional_object(name).cloned();
         let pool = self.pools.open.entry(number).or_insert_with(|| Pool {
             name: Some(name.clone()),

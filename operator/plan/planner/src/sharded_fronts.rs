@@ -81,7 +81,7 @@ impl Planner {
             let Some(is_wanted) = self.wants_sharding(*number) else {
                 continue;
             };
-            let assignments = self.allocator.pool_mut(*number);
+            let assignments = self.allocator.pool_or_insert(*number);
             let is_sharded = is_wanted && is_possible;
             if let Some(sizing) = pool.sizing()
                 && is_sharded
@@ -155,7 +155,7 @@ impl Planner {
         // This layout stays while the ShardPool is unknown.
         for front in &self.sharded_fronts {
             if let Some(number) = self.allocator.pool_of(front) {
-                self.allocator.pool_mut(number).set_sharded(true);
+                self.allocator.pool_or_insert(number).set_sharded(true);
             }
         }
         if committed.level() >= Level::SHARDED_FRONTS {

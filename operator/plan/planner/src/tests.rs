@@ -411,7 +411,7 @@ spec:
 #[test]
 fn gateways_of_a_growing_pool_move_step_by_step() {
     let mut world = World::new(&gateway("web", "127.9.0.1", &[80]));
-    world.planner.set_sizing(api_pool::Sizing::fixed(3, 3));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(3, 3));
     let now = Duration::ZERO;
     let (plan, steps) = world.planner.next_moves(&world.committed, now).unwrap();
     assert_eq!(steps[0].placement.joining, [ShardId(2)]);

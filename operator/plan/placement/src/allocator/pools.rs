@@ -29,7 +29,7 @@ impl Allocator {
 
     /// As [`Allocator::pool`], but it adds a missing pool. Existing Gateways follow a change with
     /// [`Moves`](crate::Moves).
-    pub fn pool_mut(&mut self, number: PoolNumber) -> &mut Assignments {
+    pub fn pool_or_insert(&mut self, number: PoolNumber) -> &mut Assignments {
         if number == PoolNumber::MAIN {
             return &mut self.main_pool;
         }
@@ -70,7 +70,8 @@ impl Allocator {
     /// Gateways; existing ones stay on their shards until they are moved.
     pub fn resize(&mut self, number: PoolNumber, size: u32, shards_per_gateway: usize) {
         let usable = number.shards(size.max(1)).collect();
-        self.pool_mut(number).set_pool(usable, shards_per_gateway);
+        self.pool_or_insert(number)
+            .set_pool(usable, shards_per_gateway);
     }
 
     /// The pool that a Gateway is in, or is moving to.
@@ -134,7 +135,8 @@ impl Allocator {
             self.roles.insert(gateway, request.sharing.as_ref());
             self.move_count_to(allocation, pool, &request.tenant, request.sharing.clone());
         }
-        self.pool_mut(pool).set_tier(&request.tenant, request.tier);
+        self.pool_or_insert(pool)
+            .set_tier(&request.tenant, request.tier);
         if is_changed && request.sharing == Some(Sharing::Front) {
             self.count_members_for(gateway, pool);
         }
@@ -147,9 +149,10 @@ impl Allocator {
         tenant: &TenantId,
         sharing: Option<Sharing>,
     ) {
-        self.pool_mut(pool).add_gateway(tenant, sharing.as_ref());
+        self.pool_or_insert(pool)
+            .add_gateway(tenant, sharing.as_ref());
         if let Some(before) = allocation.tenant.replace(tenant.clone()) {
-            let former_pool = self.pool_mut(allocation.pool);
+            let former_pool = self.pool_or_insert(allocation.pool);
             former_pool.remove_gateway(&before, allocation.sharing.as_ref());
             if allocation.pool != pool {
                 former_pool.release_if_unused(&before);
@@ -174,7 +177,7 @@ impl Allocator {
                 let tier = before.map(|assignment| assignment.requested_tier);
                 let sharing = member.sharing.clone();
                 self.move_count_to(&mut member, pool, &tenant, sharing);
-                self.pool_mut(pool)
+                self.pool_or_insert(pool)
                     .set_tier(&tenant, tier.unwrap_or_default());
             }
             self.allocations.insert(key, member);

@@ -86,7 +86,7 @@ impl Allocator {
                     Tier::Shared => Tier::Shared,
                     Tier::Shuffle | Tier::Dedicated => Tier::Shuffle,
                 };
-                self.pool_mut(pool).restore(&tenant, tier, shards);
+                self.pool_or_insert(pool).restore(&tenant, tier, shards);
             }
         }
         for (gateway, mut allocation) in all {
@@ -96,7 +96,7 @@ impl Allocator {
             };
             let shards = allocation.joining.iter().chain(&allocation.shards).copied();
             let number = shards.clone().next().map(ShardId::pool).unwrap_or_default();
-            let pool = self.pool_mut(number);
+            let pool = self.pool_or_insert(number);
             pool.add_gateway(&tenant, sharing.as_ref());
             // Earlier versions committed no facts for tenants.
             let shards = shards.filter(|shard| shard.pool() == number);

@@ -376,7 +376,7 @@ fn with_an_overlap_old_shards_get_traffic_until_load_balancers_have_the_new_ones
     let old = allocator.plan(&key(0), &request(0)).placement.shards[0];
     let new = ShardId(1 - old.0);
     allocator
-        .pool_mut(PoolNumber::MAIN)
+        .pool_or_insert(PoolNumber::MAIN)
         .set_pool([new].into(), 1);
     moves.plan(&allocator);
     let steps = moves.due(&mut allocator, Duration::ZERO);

@@ -266,7 +266,7 @@ fn a_listener_that_waits_for_its_secret_follows_the_others_of_its_port() {
 /// The seconds for which shard 1 is leaving, if it reports QUIC connections for this time.
 fn seconds_of_leaving(connections_last: u64) -> u64 {
     let mut world = World::with_https(new_planner());
-    world.planner.set_sizing(api_pool::Sizing {
+    world.planner.set_main_sizing(api_pool::Sizing {
         drained: [1].into(),
         ..api_pool::Sizing::fixed(2, 1)
     });

@@ -38,7 +38,7 @@ fn two_pools() -> String {
 /// A new process leads, with these objects.
 fn restart(world: &mut World, manifests: &str) {
     world.planner = new_planner();
-    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(2, 2));
     world
         .planner
         .versions_mut()
@@ -322,7 +322,7 @@ fn after_loss(
     world
         .committed
         .apply(Revision(1), Command::SetLevel(Level::POOLS));
-    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(2, 2));
     let versions = world.planner.versions_mut();
     versions.load(events(&format!("{CLASS}{manifests}")));
     versions.restore_specs(&world.committed, &Unread::default());

@@ -161,7 +161,7 @@ fn zones_need_their_level_and_do_not_ask_for_it() {
 fn zones_follow_a_gateway_to_more_shards() {
     let mut world = world();
     assert_eq!(second(&mut world, 0, "abb").unwrap(), "ab");
-    world.planner.set_sizing(api_pool::Sizing::fixed(3, 3));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(3, 3));
     assert_eq!(second(&mut world, 1, "abb").unwrap(), "ab");
     finish_moves(&mut world);
     assert_eq!(second(&mut world, 2, "abb").unwrap(), "abb");
@@ -170,7 +170,7 @@ fn zones_follow_a_gateway_to_more_shards() {
 #[test]
 fn gateways_with_different_zones_make_all_shards_use_all_endpoints() {
     let mut world = world();
-    world.planner.set_sizing(api_pool::Sizing::fixed(3, 2));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(3, 2));
     let member = "
 {apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: member, namespace: team},
  spec: {gatewayClassName: shared, listeners: [{name: http, port: 80, protocol: HTTP}]}}";

@@ -77,7 +77,7 @@ impl Site {
         let members: String = (0..MEMBERS).map(member_manifest).collect();
         let mut planner = new_planner();
         planner.set_secret_seed([self.world.index as u8; 32]);
-        planner.set_sizing(api_pool::Sizing::fixed(SHARDS, 2));
+        planner.set_main_sizing(api_pool::Sizing::fixed(SHARDS, 2));
         let all = format!("{CLASS}---{SHARED_ADDRESS}{members}{manifests}");
         planner.versions_mut().load(events(&all));
         self.world.planner = planner;
@@ -249,7 +249,7 @@ fn a_front_moves_without_its_members_and_they_leave_a_drained_shard() {
     let drained = site.placement(&member(0)).shards[0];
     site.stuck = Some(member(0));
     site.running.insert(ShardId(SHARDS));
-    site.world.planner.set_sizing(api_pool::Sizing {
+    site.world.planner.set_main_sizing(api_pool::Sizing {
         drained: [drained.0].into(),
         ..api_pool::Sizing::fixed(SHARDS + 1, 2)
     });

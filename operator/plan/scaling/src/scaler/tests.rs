@@ -92,7 +92,7 @@ impl World {
             });
             let reports = reports.collect();
             self.now += Duration::from_secs(1);
-            let assignments = self.allocator.pool_mut(PoolNumber::MAIN);
+            let assignments = self.allocator.pool_or_insert(PoolNumber::MAIN);
             self.scaler
                 .observe(self.now, &self.sizing, &reports, assignments, false);
             self.scaler
@@ -171,7 +171,7 @@ fn dedicated_and_drained_shards_are_replaced() {
     world.run(1, 0);
     world
         .allocator
-        .pool_mut(PoolNumber::MAIN)
+        .pool_or_insert(PoolNumber::MAIN)
         .set_tier(&tenant(), Tier::Dedicated);
     assert_eq!(world.run(1000, 0).0, 4);
     world.sizing.drained.insert(0);
@@ -228,7 +228,7 @@ fn shards_become_dedicated_after_their_replacements_have_started() {
     world.run(2, 0);
     world
         .allocator
-        .pool_mut(PoolNumber::MAIN)
+        .pool_or_insert(PoolNumber::MAIN)
         .set_tier(&tenant(), Tier::Dedicated);
     for (silent, common) in [(vec![4, 5], 4), (vec![5], 5), (vec![], 4)] {
         world.silent = silent;

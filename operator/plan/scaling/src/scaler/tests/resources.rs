@@ -154,7 +154,7 @@ impl Site {
             };
             reports.insert(ShardId(0), Arc::new(other));
             self.now += Duration::from_secs(1);
-            let pool = self.allocator.pool_mut(POOL);
+            let pool = self.allocator.pool_or_insert(POOL);
             let tables = |tenant: &TenantId| match self.loads.get(tenant) {
                 Some(Load {
                     resource: Resource::Memory,
@@ -276,7 +276,10 @@ fn a_shortage_does_not_end_because_reports_are_missing() {
     site.run(20);
     for _ in 0..10 {
         site.now += Duration::from_secs(1);
-        let (pool, reports) = (site.allocator.pool_mut(POOL), crate::ShardReports::new());
+        let (pool, reports) = (
+            site.allocator.pool_or_insert(POOL),
+            crate::ShardReports::new(),
+        );
         site.scaler
             .observe(site.now, &site.sizing, &reports, pool, false);
     }
@@ -359,7 +362,7 @@ fn a_pool_without_gateways_has_no_shards_until_its_first_one() {
 #[test]
 fn a_member_of_a_sharded_front_gets_more_shards_as_other_gateways_do() {
     let mut site = Site::new(8, None);
-    site.allocator.pool_mut(POOL).set_sharded(true);
+    site.allocator.pool_or_insert(POOL).set_sharded(true);
     site.add_member(0);
     site.load(0, Resource::Cpu, 1900);
     site.run(30);
@@ -371,7 +374,7 @@ fn a_busy_member_has_enough_shards_before_it_leaves_the_others() {
     let mut site = Site::new(8, None);
     (0..2).for_each(|number| site.add_member(number));
     site.run(1);
-    let pool = site.allocator.pool_mut(POOL);
+    let pool = site.allocator.pool_or_insert(POOL);
     pool.set_traffic(&named(0), 2900);
     pool.widen_members(0.6, 8);
     pool.set_sharded(true);
@@ -381,7 +384,7 @@ fn a_busy_member_has_enough_shards_before_it_leaves_the_others() {
 #[test]
 fn what_a_shard_passes_on_counts_for_the_pool_and_for_no_tenant() {
     let mut site = Site::new(4, None);
-    site.allocator.pool_mut(POOL).set_sharded(true);
+    site.allocator.pool_or_insert(POOL).set_sharded(true);
     site.add_member(0);
     site.load(0, Resource::Connections, 200);
     let own = site.shards(0)[0];
