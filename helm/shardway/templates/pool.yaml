@@ -12,12 +12,18 @@
 {{- $service := $pool.service | default dict }}
 {{- if and $service.loadBalancerClass (ne ($service.type | default "LoadBalancer") "LoadBalancer") }}{{ fail (printf "%s.service.loadBalancerClass needs the type LoadBalancer; remove one of the two" $key) }}{{ end }}
 {{- $classes = append $classes $class }}
+{{- $existing := dict }}
+{{- if $.Capabilities.APIVersions.Has "shardway.dev/v1alpha1/ShardPool" }}{{ $existing = lookup "shardway.dev/v1alpha1" "ShardPool" $.Release.Namespace $pool.name }}{{ end }}
+{{- /* Kubernetes cannot take a deletion back. Helm would report success, and the pool would vanish with its last Gateway. */}}
+{{- if dig "metadata" "deletionTimestamp" "" $existing }}
+{{- fail (printf "%s: ShardPool %s is being deleted. To restore it, remove its finalizer, and then repeat this command at once. The shards and Gateways of an additional pool stay meanwhile: kubectl patch shardpool %s --namespace %s --type merge --patch '{\"metadata\": {\"finalizers\": null}}'" $key $pool.name $pool.name $.Release.Namespace) }}
+{{- end }}
 {{- $shards := $pool.shards }}
 {{- $hasShards := not (kindIs "invalid" $shards) }}
 {{- /* Helm 4 refuses to change a field that `kubectl scale` has set. So the chart repeats that number until its own value changes.
 Helm 3 keeps it anyway, and would undo it in a rollback if it were repeated. */}}
-{{- if and $hasShards $.Release.IsUpgrade ($.Capabilities.APIVersions.Has "shardway.dev/v1alpha1/ShardPool") }}
-{{- with lookup "shardway.dev/v1alpha1" "ShardPool" $.Release.Namespace $pool.name }}
+{{- if and $hasShards $.Release.IsUpgrade }}
+{{- with $existing }}
 {{- $before := dig "annotations" "shardway.dev/chart-shards" "" .metadata }}
 {{- $isScaled := false }}
 {{- $isHelm4 := false }}
