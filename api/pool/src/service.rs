@@ -212,9 +212,9 @@ impl ServiceSettings {
         } else {
             serde_saphyr::from_str(text).map_err(|error| unreadable(&error))?
         };
-        overrides.check()?;
+        overrides.check().map_err(ParametersError::Contradiction)?;
         let merged = self.merged(overrides);
-        merged.check()?;
+        merged.check().map_err(ParametersError::Contradiction)?;
         merged.check_within(self)?;
         Ok(merged)
     }
@@ -306,41 +306,41 @@ impl ServiceSettings {
         }
     }
 
-    /// Checks the validation rules of the CRD, which do not apply to a ConfigMap.
-    fn check(&self) -> Result<(), ParametersError> {
-        let error = |text| Err(ParametersError::Contradiction(text));
+    /// Checks the source ranges, and the rules of the CRD, which do not apply to a ConfigMap.
+    ///
+    /// # Errors
+    /// The first broken rule, as text for the user.
+    pub fn check(&self) -> Result<(), &'static str> {
         if !self
             .load_balancer_source_ranges
             .iter()
             .all(|range| networks::is_valid(range))
         {
-            return error("each of loadBalancerSourceRanges must be a network, such as 10.0.0.0/8");
+            return Err("each of loadBalancerSourceRanges must be a network, such as 10.0.0.0/8");
         }
         let mut ports = self
             .node_ports
             .iter()
             .flat_map(|fixed| [fixed.port, fixed.node_port]);
         if !ports.all(|port| (1..=65535).contains(&port)) {
-            return error("each port and nodePort in nodePorts must be from 1 to 65535");
+            return Err("each port and nodePort in nodePorts must be from 1 to 65535");
         }
         if self.load_balancer_class.is_some() && self.service_type() != ServiceType::LoadBalancer {
-            return error("loadBalancerClass needs type LoadBalancer");
+            return Err("loadBalancerClass needs type LoadBalancer");
         }
         match self.ip_families.as_slice() {
             [] | [_] => Ok(()),
-            [first, second] if first == second => {
-                error("ipFamilies must not contain a family twice")
-            }
+            [first, second] if first == second => Err("ipFamilies must not contain a family twice"),
             [_, _]
                 if matches!(
                     self.ip_family_policy,
                     None | Some(FamilyPolicy::SingleStack)
                 ) =>
             {
-                error("two ipFamilies need ipFamilyPolicy PreferDualStack or RequireDualStack")
+                Err("two ipFamilies need ipFamilyPolicy PreferDualStack or RequireDualStack")
             }
             [_, _] => Ok(()),
-            _ => error("ipFamilies must contain at most two families"),
+            _ => Err("ipFamilies must contain at most two families"),
         }
     }
 }

@@ -20,7 +20,8 @@ impl Pipeline {
         let (programs, stored) = self.programs(active);
         let wanted = self.wanted_level;
         let limit = wanted.unwrap_or(active).min(active);
-        let object = self.planner.object_above(limit);
+        let class = || self.planner.class_above(limit).filter(|_| limit < active);
+        let object = self.planner.object_above(limit).or_else(class);
         let authorizer = self.planner.versions().authorizer_above(limit);
         let need = match &object {
             Some(object) if Some(object) == authorizer => Need::ListedHeaders,

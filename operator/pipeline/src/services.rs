@@ -446,6 +446,11 @@ impl GatewayServices {
         self.observed.get(gateway)?.endpoint_shards.as_deref()
     }
 
+    /// The pool whose settings the Service of a Gateway has got.
+    pub(crate) fn written_pool(&self, gateway: &GatewayKey) -> Option<PoolNumber> {
+        self.observed.get(gateway)?.pool
+    }
+
     /// Adds the address of a Gateway's Service to its status. `written` are the addresses in the current status,
     /// and `written_problem` is what it says about the Service and the EndpointSlices.
     pub(crate) fn add_to(
@@ -489,7 +494,7 @@ impl GatewayServices {
         planner: &'a Planner,
         gateway: &GatewayKey,
     ) -> Option<(&'a ServiceSettings, Option<Duration>)> {
-        let number = planner.allocator().pool_of(gateway).unwrap_or_default();
+        let number = planner.service_pool(gateway).unwrap_or_default();
         if number == PoolNumber::MAIN {
             return Some((&self.settings, self.stale_endpoints_wait));
         }
@@ -541,6 +546,7 @@ impl GatewayServices {
             labels: infrastructure.labels.clone(),
             annotations: infrastructure.annotations.clone(),
             addresses,
+            pool: planner.service_pool(gateway).unwrap_or_default(),
             settings,
             stale_wait: None,
         })

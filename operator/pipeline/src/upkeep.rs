@@ -47,6 +47,24 @@ impl Pipeline {
         self.commit_quietly(Plan::default()).await;
     }
 
+    /// Lets the Gateways change their pool whose Services have got its settings. Call it each second.
+    pub(crate) async fn follow_services(&mut self) {
+        let Some(services) = &self.services else {
+            return;
+        };
+        if self.proposer.needs_resync() {
+            return;
+        }
+        let written = |gateway: &_| services.written_pool(gateway);
+        let plan = self
+            .planner
+            .follow_services(&self.state.snapshot_copy(), written);
+        if let Some(plan) = plan {
+            services.publish_usage(&self.planner);
+            self.commit(plan, Cause::internal("gateways moved")).await;
+        }
+    }
+
     /// Commits the steps of moves that are due.
     pub(crate) async fn move_gateways(&mut self) {
         let switched = self.planner.end_overlaps(self.started.elapsed());

@@ -64,6 +64,8 @@ pub(crate) struct GatewayOutput {
     pub(crate) class: Option<String>,
     /// Its pool; `None` if it must stay in the pool of its committed placement.
     pub(crate) pool: Option<PoolName>,
+    /// Whether `pool` is only that of an earlier translation, so that no move to it may begin.
+    pub(crate) stays: bool,
     /// The ConfigMap with its parameters, even if it does not exist.
     pub(crate) config_map: Option<ObjectKey>,
     /// Its status. [`crate::Translation`] adds the numbers of routes and ListenerSets.
@@ -233,6 +235,7 @@ impl GatewayOutput {
             infrastructure: None,
             class: None,
             pool: None,
+            stays: false,
             config_map: None,
             status: GatewayStatus {
                 conditions: vec![accepted],
@@ -360,6 +363,7 @@ fn translate(
         infrastructure,
         class: Some(gateway.class_name.clone()),
         pool: pool.cloned(),
+        stays: keeps_service || pools.wanted.is_none(),
         config_map,
         status: GatewayStatus {
             conditions,

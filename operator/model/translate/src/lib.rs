@@ -91,7 +91,7 @@ pub use class::is_tested_version;
 pub use feature::{FEATURES, Feature, Requirement};
 pub use grants::{permits_backend, permits_certificate};
 pub use infrastructure::GatewayInfrastructure;
-pub use pool::{ServedAs, additional_pools, main_pool};
+pub use pool::{ServedAs, additional_pools, class_of_other_pool, main_pool};
 pub use quota::{AdmittedListeners, QuotaObject};
 
 pub use platform_certificate::{SHARED_CERTIFICATE_OPTION, is_platform_certificate};

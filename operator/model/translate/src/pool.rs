@@ -184,8 +184,22 @@ pub(crate) fn pool_of_class(
         Some(front) => Front::of(view, &front, settings).map_err(at_field)?.class,
         None => class,
     };
+    let check_service = |pool: &ShardPool| match pool.service_problem() {
+        Some(problem) => Err(invalid(format!(
+            "spec.service of ShardPool {}/{} is invalid: {problem}",
+            pool.meta.namespace, pool.meta.name
+        ))),
+        None => Ok(()),
+    };
+    // Earlier releases served a main pool with any settings, but none of them had source ranges.
+    let main = || {
+        let pool = settings.pool.as_ref().and_then(|key| view.pool(key));
+        pool.filter(|pool| pool.spec["service"]["loadBalancerSourceRanges"].is_array())
+            .map_or(Ok(()), |pool| check_service(pool))
+            .map(|()| PoolName::Main)
+    };
     let Some(reference) = &class.parameters_ref else {
-        return Ok(PoolName::Main);
+        return main();
     };
     let given = match &reference.namespace {
         Some(namespace) => format!("{} {namespace}/{}", reference.kind, reference.name),
@@ -222,13 +236,26 @@ pub(crate) fn pool_of_class(
         Some(pool) if pool.is_terminating => Err(invalid(format!(
             "{given} is being deleted; refer to another pool"
         ))),
-        Some(_) if is_main => Ok(PoolName::Main),
+        Some(_) if is_main => main(),
         Some(_) if view.level() < Level::POOLS => Err(invalid(format!(
             "{given} needs format level {}; `shardway status` says why the level is not raised",
             Level::POOLS
         ))),
-        Some(_) => Ok(PoolName::Additional(key.name)),
+        Some(pool) => check_service(pool).map(|()| PoolName::Additional(key.name)),
     }
+}
+
+/// Returns a class of this controller that names a ShardPool other than the main one, even a missing one.
+pub fn class_of_other_pool<'v>(view: &'v Index, settings: &Settings) -> Option<&'v str> {
+    let mut ours = view.classes().filter(|(_, class)| is_ours(class, settings));
+    let (name, _) = ours.find(|(_, class)| {
+        class.parameters_ref.as_ref().is_some_and(|reference| {
+            let namespace = reference.namespace.as_deref().unwrap_or_default();
+            reference.kind == Kind::ShardPool
+                && !settings.is_main_pool(&PoolKey::new(namespace, &reference.name))
+        })
+    })?;
+    Some(name)
 }
 
 /// Returns the existing ShardPools other than the main one to which a class of this controller

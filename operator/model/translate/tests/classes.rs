@@ -367,3 +367,53 @@ fn a_gateway_whose_service_cannot_follow_stays_in_its_pool() {
     assert_eq!(fixture.translation.pool(&web()), Some(&internal));
     assert!(changes.pools.contains(&web()));
 }
+
+#[test]
+fn a_class_is_refused_while_its_pool_has_a_malformed_source_range() {
+    // The last class has no parameters.
+    for (name, is_named) in [("internal", true), ("default", true), ("default", false)] {
+        let mut fixture = cluster();
+        let with_range = |range: &str| {
+            Object::ShardPool(ShardPool {
+                spec: json!({"service": {"loadBalancerSourceRanges": [range]}}),
+                ..pool("system", name)
+            })
+        };
+        fixture.apply(with_range("10.0.0.0/8"));
+        if is_named {
+            fixture.apply(with_parameters("shardway.dev", "ShardPool", "system", name));
+        }
+        fixture.apply(with_range("10.0.0.0"));
+        let accepted = of_class(&fixture, types::ACCEPTED);
+        check(
+            &accepted,
+            ConditionStatus::False,
+            Reason::InvalidParameters,
+            1,
+        );
+        let expected =
+            format!("ShardPool system/{name} is invalid: each of loadBalancerSourceRanges");
+        assert!(accepted.message.contains(&expected), "{}", accepted.message);
+        assert!(fixture.translation.stays_in_pool(&web()));
+        assert!(!fixture.translation.entries(&web()).is_empty());
+        let changes = fixture.apply(with_range("10.0.0.0/8"));
+        assert_eq!(
+            of_class(&fixture, types::ACCEPTED).status,
+            ConditionStatus::True
+        );
+        assert!(!fixture.translation.stays_in_pool(&web()) && changes.pools.contains(&web()));
+    }
+}
+
+#[test]
+fn a_main_pool_with_the_settings_of_an_earlier_release_is_not_refused() {
+    let mut fixture = cluster();
+    fixture.apply(Object::ShardPool(ShardPool {
+        spec: json!({"service": {"type": "ClusterIP", "loadBalancerClass": "a/b"}}),
+        ..pool("system", "default")
+    }));
+    assert_eq!(
+        of_class(&fixture, types::ACCEPTED).status,
+        ConditionStatus::True
+    );
+}

@@ -7,7 +7,7 @@ use api_pool::DEFAULT_TENANT;
 use api_snapshot::tenancy::{Budget, DEFAULT_WEIGHT, GuestFact, TenantFact, Tier};
 use api_snapshot::{Fact, FactKey, Level, RoutingSnapshot};
 use operator_scaling::ShardReports;
-use operator_translate::TenantSettings;
+use operator_translate::{TenantSettings, class_of_other_pool};
 use operator_versions::{committed_fact, committed_gateway};
 
 use crate::guests::ForeignNamespace;
@@ -37,6 +37,13 @@ impl Planner {
             .or_else(|| (level < Level::GUESTS).then(limited_guest)?)
             .or_else(|| self.pool_above(level))
             .or_else(|| self.sharded_pool_above(level))
+    }
+
+    /// A GatewayClass whose Gateways a release of this format level would serve in the main pool,
+    /// although the class names another one. If that pool is missing, a higher level does not help.
+    pub fn class_above(&self, level: Level) -> Option<ObjectKey> {
+        let class = class_of_other_pool(self.index(), self.translation().settings())?;
+        (level < Level::POOLS).then(|| Kind::GatewayClass.object("", class))
     }
 
     /// Whether a tenant has a budget or a weight.

@@ -32,6 +32,7 @@ mod plan;
 mod planner;
 mod policy_facts;
 mod pool;
+mod pool_changes;
 mod pools;
 mod port_release;
 mod reconcile;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ListenerKey, PortKey, Revision};
+use api::{GatewayKey, ListenerKey, PoolNumber, PortKey, Revision};
 use api_pool::Sizing;
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::facts::Binding;
@@ -50,6 +50,8 @@ pub struct Planner {
     pub(crate) moves: Moves,
     pub(crate) port_releases: PortReleases,
     pub(crate) pools: Pools,
+    /// Whether clients reach the Gateways through Services.
+    pub(crate) has_services: bool,
     pub(crate) tenancy: Tenancy,
     pub(crate) shard_zones: ShardZones,
     /// The fronts that have a [`FactKey::ShardedFront`], or must get one.
@@ -91,6 +93,7 @@ impl Planner {
             sharded_fronts: BTreeSet::new(),
             adopted: BTreeSet::new(),
             secret_seed: None,
+            has_services,
             pools: Pools::new(
                 (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
             ),
@@ -239,7 +242,7 @@ impl Planner {
         for gateway in &changes.pools {
             if let Some(current) = self.allocator.pool_of(gateway)
                 && self
-                    .open_wanted_pool(gateway)
+                    .permitted_pool(gateway)
                     .is_some_and(|wanted| wanted != current)
                 && !changes.gateways.get(gateway).is_some_and(changes_listeners)
             {
@@ -317,6 +320,18 @@ impl Planner {
         gateway: &GatewayKey,
         plan: &mut Plan,
     ) {
+        let pool = self.permitted_pool(gateway);
+        self.place_in(committed, gateway, pool, plan);
+    }
+
+    /// As [`Planner::place`], in a given pool; with `None`, in the one that the Gateway has.
+    pub(crate) fn place_in(
+        &mut self,
+        committed: &RoutingSnapshot,
+        gateway: &GatewayKey,
+        pool: Option<PoolNumber>,
+        plan: &mut Plan,
+    ) {
         let before = self.allocator.bindings(gateway).cloned();
         let before = before.unwrap_or_default();
         // After a start, thousands of listeners can wait for their Secrets. They matter only if a bound port has no other listener.
@@ -331,7 +346,6 @@ impl Planner {
             true => Vec::new(),
             false => self.versions.kept_listeners(committed, gateway),
         };
-        let pool = self.open_wanted_pool(gateway);
         let request = delta::placement_request(
             self.versions.index(),
             self.versions.translation(),

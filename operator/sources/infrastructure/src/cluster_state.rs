@@ -5,6 +5,7 @@
 mod attempts;
 mod membership;
 mod plan;
+mod pool_boundary;
 mod served;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +28,7 @@ use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
 use crate::routability::rejection;
 use crate::shards::Shards;
-use crate::slices::{SLICES_MAX, resolve_unconfirmed, slice_name};
+use crate::slices::{SLICES_MAX, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
 
 /// The objects of a Gateway that have one queue, one back-off and one limit of concurrent writes.
@@ -320,13 +321,16 @@ impl ClusterState {
             .filter(|slice| slice.metadata.deletion_timestamp.is_none())
     }
 
-    /// Whether the slices of a moving Gateway would lose all endpoints without the leaving shards.
+    /// Whether the slices of a moving Gateway would lose all endpoints without the leaving shards,
+    /// or must not get the new ones yet.
     fn needs_leaving(&self, service: &ObjectRef) -> bool {
         let Some(Desired::Service(desired)) = self.desired.get(service) else {
             return false;
         };
-        let resolved = resolve_unconfirmed(desired, self.slices_of(service), self.shards.by_id());
+        let resolved = self.with_permitted_shards(service, desired);
+        let barred = self.barred_shards(service, desired);
         resolved.shards.is_empty() && !resolved.leaving.is_empty()
+            || desired.shards.iter().any(|shard| barred.contains(shard))
     }
 
     /// Returns the observed state for the Gateway's status; `None` if the Gateway was not set.
@@ -348,9 +352,17 @@ impl ClusterState {
             && stale.is_none()
             && (is_service_due && self.attempts.is_untried(Lane::Service, service)
                 || are_slices_due && self.attempts.is_untried(Lane::Slices, service));
-        let (gateway, addresses, problem, shards) = match desired {
+        let (gateway, addresses, problem, shards, pool) = match desired {
             Desired::Service(desired) => {
-                let refused = refused.map(|problem| rejection(&desired.addresses, problem.clone()));
+                let mut refused =
+                    refused.map(|problem| rejection(&desired.addresses, problem.clone()));
+                let has_former_pool = self.has_former_pool(service, desired);
+                if has_former_pool && let Some(refused) = &mut refused {
+                    refused.message.push_str(
+                        "; the Gateway does not move to the pool of its class until its Service has the settings of that pool",
+                    );
+                }
+                let is_missing = current.is_none() && is_service_due;
                 let (addresses, problem) = reported(desired, current);
                 let failure = match (stale, refused) {
                     (Some(stale), Some(refused)) => Some(Problem {
@@ -364,6 +376,7 @@ impl ClusterState {
                     addresses,
                     failure.or(problem),
                     desired.shards.clone(),
+                    (!has_former_pool && !is_missing).then_some(desired.pool),
                 )
             }
             Desired::AddressOnly(gateway) => (
@@ -371,10 +384,12 @@ impl ClusterState {
                 current.map(assigned).unwrap_or_default(),
                 None,
                 Vec::new(),
+                None,
             ),
             Desired::Deleted(_) => return None,
         };
-        // A written Service can need other slices. One that cannot be written must not stop a move.
+        // A written Service can need other slices. One that cannot be written must not stop a move
+        // inside its pool.
         let is_written = !are_slices_due
             && (!is_service_due || refused.is_some())
             && !self.needs_leaving(service);
@@ -382,6 +397,7 @@ impl ClusterState {
             gateway: gateway.clone(),
             addresses,
             problem,
+            pool,
             endpoint_shards: is_written.then_some(shards),
             is_untried,
         })

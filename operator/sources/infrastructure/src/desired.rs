@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use api::{GatewayKey, PortKey, ShardId};
+use api::{GatewayKey, PoolNumber, PortKey, ShardId};
 use api_pool::ServiceSettings;
 
 /// The Service that a Gateway needs, and the shards in its EndpointSlices.
@@ -31,6 +31,8 @@ pub struct DesiredService {
     pub annotations: BTreeMap<String, String>,
     /// `spec.addresses`.
     pub addresses: Vec<RequestedAddress>,
+    /// The pool that `settings` come from. During a move, shards can be in another one.
+    pub pool: PoolNumber,
     /// Settings of the Service.
     pub settings: ServiceSettings,
     /// How long the pool waits for slices that cannot be written; `None` without a limit.

@@ -1,7 +1,7 @@
 //! The observed state of a Gateway's Service and EndpointSlices, for the Gateway's status. [pure]
 
 use api::condition::Reason;
-use api::{GatewayKey, ShardId};
+use api::{GatewayKey, PoolNumber, ShardId};
 
 /// The state of a Gateway's Service and EndpointSlices in the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -12,6 +12,8 @@ pub struct ObservedService {
     pub addresses: Vec<StatusAddress>,
     /// Why the Service is not as desired.
     pub problem: Option<Problem>,
+    /// The desired pool, once the Service has got its settings.
+    pub pool: Option<PoolNumber>,
     /// Shards in the EndpointSlices; `None` while the desired ones are not written yet.
     pub endpoint_shards: Option<Vec<ShardId>>,
     /// Whether a new leader has yet to try a write. The problem that the previous one has reported

@@ -58,6 +58,7 @@ pub fn new_gateway(pool: &ShardPool, class: &str, namespace: &str, pods: &[Pod])
         annotations: BTreeMap::new(),
         addresses: Vec::new(),
         stale_wait: None,
+        pool: api::PoolNumber::MAIN,
         settings: pool.spec.service.clone(),
     };
     let mut ips = shards.values().flat_map(|pod| &pod.ips);

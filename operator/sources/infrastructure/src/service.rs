@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use api::{PoolKey, PortKey, Transport};
+use api::{PoolKey, PoolNumber, PortKey, Transport};
 use api_pool::{Family, FamilyPolicy, ServiceType};
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -27,6 +27,18 @@ const REQUESTED_CLASS: &str = "shardway.dev/requested-load-balancer-class";
 /// - Set by: Shardway
 /// - Value: the requested families and addresses
 const REQUESTED_IPS: &str = "shardway.dev/requested-ips";
+/// Tells a policy that was removed from the settings from one that a webhook or an administrator has set.
+///
+/// - Annotation on: Service of a Gateway that requests an `ipFamilyPolicy`
+/// - Set by: Shardway
+/// - Value: that policy
+const REQUESTED_POLICY: &str = "shardway.dev/requested-ip-family-policy";
+/// Shows the operator which pool's settings a Service has. The shards of a new pool get traffic only after the Service has changed.
+///
+/// - Annotation on: Service of a Gateway in an additional pool
+/// - Set by: Shardway
+/// - Value: the number of the pool; its shards begin at 1000 times this number
+const POOL_NUMBER: &str = "shardway.dev/pool-number";
 
 /// Returns the Service that a Gateway needs. `current` is its existing Service.
 ///
@@ -64,6 +76,14 @@ pub(crate) fn service(
         ips if ips.is_empty() => annotations.remove(REQUESTED_IPS),
         ips => annotations.insert(REQUESTED_IPS.into(), ips),
     };
+    match &spec.ip_family_policy {
+        Some(policy) => annotations.insert(REQUESTED_POLICY.into(), policy.clone()),
+        None => annotations.remove(REQUESTED_POLICY),
+    };
+    match desired.pool {
+        PoolNumber::MAIN => annotations.remove(POOL_NUMBER),
+        PoolNumber(number) => annotations.insert(POOL_NUMBER.into(), number.to_string()),
+    };
     let mut service = Service {
         metadata: ObjectMeta {
             name: Some(service_name(&desired.gateway.name)),
@@ -78,6 +98,14 @@ pub(crate) fn service(
     };
     set_applied_hash(&mut service);
     Some(service)
+}
+
+/// The pool whose settings a Service has; `None` if another writer has damaged the annotation.
+pub(crate) fn pool_of(service: &Service) -> Option<PoolNumber> {
+    match service.annotations().get(POOL_NUMBER) {
+        Some(number) => number.parse().ok().map(PoolNumber),
+        None => Some(PoolNumber::MAIN),
+    }
 }
 
 /// Name of a port in a Service and its EndpointSlices: `tcp-80`, `udp-53`.
@@ -169,7 +197,37 @@ fn spec(
     if spec.load_balancer_ip.is_some() && has_one_family && prefers_both {
         spec.ip_family_policy = Some(FamilyPolicy::SingleStack.as_str().into());
     }
+    close_families_without_range(&mut spec, current);
     Some(spec)
+}
+
+/// Adds a source range without clients for each IP family that has none. kube-proxy reads only the
+/// ranges of its own family, and admits all clients if there are none.
+///
+/// A family that the Service neither has nor requests gets none: some load balancers refuse it.
+fn close_families_without_range(spec: &mut ServiceSpec, current: Option<&ServiceSpec>) {
+    let policy = spec.ip_family_policy.as_deref();
+    let requests_both = policy.is_some_and(|policy| policy != FamilyPolicy::SingleStack.as_str());
+    let existing = current.and_then(|current| current.ip_families.as_ref());
+    let named: Vec<&String> = spec.ip_families.iter().chain(existing).flatten().collect();
+    let Some(ranges) = &mut spec.load_balancer_source_ranges else {
+        return;
+    };
+    for (family, no_client) in [(Family::V4, "0.0.0.0/32"), (Family::V6, "::/128")] {
+        let is_used = requests_both || named.iter().any(|name| *name == family.as_str());
+        let has_range = ranges
+            .iter()
+            .any(|range| range_family(range) == Some(family));
+        if is_used && !has_range {
+            ranges.push(no_client.to_owned());
+        }
+    }
+}
+
+fn range_family(range: &str) -> Option<Family> {
+    let (address, _) = range.trim().split_once('/')?;
+    // Kubernetes counts `::ffff:10.0.0.0` as IPv4.
+    Some(family(address.parse::<IpAddr>().ok()?.to_canonical()))
 }
 
 /// Requests IP addresses for the Service, and their IP families unless the settings contain some.
@@ -232,6 +290,20 @@ pub(crate) fn keep_admitted_fields(current: &Service, desired: &mut Service) {
     if are_same_ips && desired.cluster_ips.is_some() {
         desired.cluster_ip.clone_from(&current.cluster_ip);
         desired.cluster_ips.clone_from(&current.cluster_ips);
+    }
+}
+
+/// Requests the default policy for IP families if the settings have lost theirs, or come from another
+/// pool. Kubernetes keeps the policy in an update that has none.
+///
+/// Other writes have none, so that a Service keeps a second address that it has from an earlier
+/// release, a webhook or an administrator.
+pub(crate) fn reset_family_policy(current: &Service, desired: &mut Service) {
+    let is_outdated = current.annotations().contains_key(REQUESTED_POLICY)
+        || pool_of(current) != pool_of(desired);
+    if is_outdated && let Some(spec) = &mut desired.spec {
+        spec.ip_family_policy
+            .get_or_insert_with(|| FamilyPolicy::SingleStack.as_str().into());
     }
 }
 

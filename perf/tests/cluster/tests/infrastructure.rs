@@ -600,6 +600,7 @@ impl<'a> Run<'a> {
             annotations: BTreeMap::new(),
             addresses: Vec::new(),
             stale_wait: None,
+            pool: api::PoolNumber::MAIN,
             settings: ServiceSettings::default(),
         }
     }

@@ -33,7 +33,8 @@ impl Index {
         };
         self.mark_if_auth_headers_changed(auth_headers, dirty);
         let [before, after] = [&old, &new].map(|pool| pool.as_ref()?.http3_delay_secs());
-        if before != after {
+        let [old_problem, new_problem] = [&old, &new].map(|pool| pool.as_ref()?.service_problem());
+        if before != after || old_problem != new_problem {
             dirty.merge(Dirty::all_but_routes(self));
         }
         // The parameters of a Gateway override those of the pool.

@@ -40,6 +40,13 @@ impl ShardPool {
         self.spec["sharedAddress"]["sharded"] == true
     }
 
+    /// Why `spec.service` is invalid, if it can be decoded.
+    pub fn service_problem(&self) -> Option<&'static str> {
+        let service: api_pool::ServiceSettings =
+            serde::Deserialize::deserialize(self.spec.get("service")?).ok()?;
+        service.check().err()
+    }
+
     /// `externalAuthHeaders`, if it is set.
     pub fn external_auth_headers(&self) -> Option<api_pool::ExternalAuthHeaders> {
         serde::Deserialize::deserialize(self.spec.get("externalAuthHeaders")?).ok()

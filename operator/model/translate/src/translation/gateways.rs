@@ -139,7 +139,9 @@ impl Translation {
             (Some(_), None) => _ = update.removed.insert(key.clone()),
             _ => {}
         }
-        if new.pool.is_some() && old.is_some_and(|old| old.pool != new.pool) {
+        if new.pool.is_some()
+            && old.is_some_and(|old| old.pool != new.pool || old.stays && !new.stays)
+        {
             update.pools.insert(key.clone());
             update.mark_listener_sets(view, key);
         }

@@ -75,6 +75,14 @@ impl Translation {
         self.gateways.get(key)?.output.pool.as_ref()
     }
 
+    /// Whether a Gateway must not begin a move to [`Translation::pool`], because its class is refused
+    /// or the settings of its Service are invalid.
+    pub fn stays_in_pool(&self, key: &GatewayKey) -> bool {
+        self.gateways
+            .get(key)
+            .is_some_and(|gateway| gateway.output.stays)
+    }
+
     /// Sets the hostnames of the committed listeners. On a shared address, they stay if Tenants overlap.
     pub fn restore_hostnames(
         &mut self,

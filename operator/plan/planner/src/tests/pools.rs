@@ -37,8 +37,12 @@ fn two_pools() -> String {
 
 /// A new process leads, with these objects.
 fn restart(world: &mut World, manifests: &str) {
-    world.planner = new_planner();
-    world.planner.set_main_sizing(api_pool::Sizing::fixed(2, 2));
+    restart_with(world, new_planner(), manifests);
+}
+
+fn restart_with(world: &mut World, planner: Planner, manifests: &str) {
+    world.planner = planner;
+    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
     world
         .planner
         .versions_mut()
@@ -140,6 +144,78 @@ fn a_gateway_leaves_its_pool_only_after_the_other_one_serves_it() {
         (pools_of(&world, "web"), pools_of(&world, "admin")),
         (vec![1], vec![1])
     );
+}
+
+/// As [`restart`], but each Gateway has a Service.
+fn restart_in_cluster(world: &mut World, manifests: &str) {
+    let planner = Planner::new(Settings {
+        shards: 2,
+        shards_per_gateway: 2,
+        address_mode: AddressMode::Services,
+        translate: operator_translate::Settings::default(),
+    });
+    restart_with(world, planner, manifests);
+}
+
+/// Reports that each Service has the settings of a pool, and lets the moves run.
+fn run_with_services_of(world: &mut World, pool: u32) {
+    let written = |_: &GatewayKey| Some(PoolNumber(pool));
+    if let Some(plan) = world.planner.follow_services(&world.committed, written) {
+        world.commit(plan);
+    }
+    run(world, &[0, 1]);
+}
+
+/// A Gateway of the main pool that has just got the class `internal`.
+fn with_changed_class() -> World {
+    let mut world = World::new(&pool("default", 2));
+    restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "shardway")));
+    world.change(events(&gateway_of("web", "internal")));
+    world
+}
+
+#[test]
+fn a_gateway_changes_its_pool_only_after_its_service() {
+    let mut world = with_changed_class();
+    for _leader in 0..2 {
+        assert_eq!(world.planner.service_pool(&key("web")), Some(PoolNumber(1)));
+        run_with_services_of(&mut world, 0);
+        assert_eq!(pools_of(&world, "web"), [0]);
+        assert_eq!(world.planner.moving(), (0, 0));
+        let counts_for = world.planner.allocator().pool_of(&key("web"));
+        assert_eq!(counts_for, Some(PoolNumber::MAIN));
+        restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "internal")));
+    }
+    run_with_services_of(&mut world, 1);
+    let shards = placement(&world, "web").unwrap().shards;
+    assert_eq!(shards, [ShardId(1000), ShardId(1001)]);
+}
+
+#[test]
+fn a_gateway_stops_waiting_for_a_pool_that_it_no_longer_wants_or_may_use() {
+    for edit in [gateway_of("web", "shardway"), class("internal", "intrnal")] {
+        let mut world = with_changed_class();
+        world.change(events(&edit));
+        let wanted = world.planner.service_pool(&key("web"));
+        assert_eq!(wanted, Some(PoolNumber::MAIN));
+        // The report was on its way.
+        run_with_services_of(&mut world, 1);
+        assert_eq!(pools_of(&world, "web"), [0]);
+        world.change(events(&(two_pools() + &gateway_of("web", "internal"))));
+        run_with_services_of(&mut world, 1);
+        assert_eq!(placement(&world, "web").unwrap().shards[0], ShardId(1000));
+    }
+}
+
+#[test]
+fn the_class_of_a_missing_pool_prevents_a_lower_level_but_needs_no_higher_one() {
+    let mut world = started(&(pool("default", 2) + &class("internal", "internal")));
+    let kept = Kind::GatewayClass.object("", "internal");
+    assert_eq!(world.planner.class_above(Level(4)), Some(kept));
+    assert_eq!(world.planner.class_above(Level::POOLS), None);
+    assert_eq!(world.planner.object_above(Level(4)), None);
+    world.change(events(&class("internal", "default")));
+    assert_eq!(world.planner.class_above(Level(4)), None);
 }
 
 #[test]

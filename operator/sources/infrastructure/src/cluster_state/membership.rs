@@ -53,6 +53,7 @@ impl ClusterState {
         desired.shards.contains(&pod.shard)
             && !desired.ports.is_empty()
             && self.services.get(service).is_some()
+            && !self.barred_shards(service, desired).contains(&pod.shard)
     }
 
     fn lists_as_ready(&self, service: &ObjectRef, pod: &ShardPod) -> bool {

@@ -10,9 +10,10 @@ use kube::{Resource, ResourceExt};
 use super::{ClusterState, Lane, Write};
 use crate::desired::{Desired, DesiredService};
 use crate::service::{
-    families, immutable_difference, keep_admitted_fields, service, share_node_ports,
+    families, immutable_difference, keep_admitted_fields, reset_family_policy, service,
+    share_node_ports,
 };
-use crate::slices::{endpoint_slices, follow_service, resolve_unconfirmed};
+use crate::slices::{endpoint_slices, follow_service};
 use crate::store::ObjectRef;
 
 impl ClusterState {
@@ -57,6 +58,7 @@ impl ClusterState {
             return None;
         }
         keep_admitted_fields(current, &mut desired);
+        reset_family_policy(current, &mut desired);
         share_node_ports(current, &mut desired);
         if immutable_difference(current, &desired).is_some() && !self.services.is_admitted(&desired)
         {
@@ -88,7 +90,7 @@ impl ClusterState {
             // The slices need the IP families that the API server assigns to the Service.
             return Vec::new();
         };
-        let desired = resolve_unconfirmed(desired, self.slices_of(service), self.shards.by_id());
+        let desired = self.with_permitted_shards(service, desired);
         let desired = endpoint_slices(&self.pool, &desired, &families, self.shards.by_id());
         let mut obsolete: BTreeSet<&ObjectRef> = self.slices_by_service.get(service).collect();
         let mut writes = Vec::new();

@@ -10,6 +10,8 @@ use crate::desired::DesiredService;
 use crate::requests::Failure;
 use crate::tests::{desired, pool};
 
+mod pools;
+
 /// A cluster state, and an API server that accepts every write.
 struct Run {
     state: ClusterState,
@@ -107,7 +109,8 @@ impl Run {
         self.version += 1;
         let mut pod: Pod = serde_json::from_value(json!({
             "metadata": {
-                "name": format!("default-shard-{shard}"), "namespace": pool().namespace, "uid": "u",
+                "name": format!("default-shard-{shard}"), "namespace": pool().namespace,
+                "uid": format!("pod-{shard}"),
                 "resourceVersion": self.version.to_string(),
             },
             "spec": {"nodeName": "n", "containers": []},

@@ -71,3 +71,35 @@ fn a_fixed_node_port_replaces_the_one_that_tcp_and_udp_share() {
         assert_eq!(node_ports(&desired), expected);
     }
 }
+
+#[test]
+fn each_family_of_a_service_with_source_ranges_has_a_range() {
+    let (v4, v6, mapped) = ("10.0.0.0/8", "fd00::/8", "::ffff:10.0.0.0/104");
+    let both = Some(FamilyPolicy::PreferDualStack);
+    let check =
+        |ranges: &[&str], policy, requested: &[Family], existing: &[&str], added: &[&str]| {
+            let strings = |all: &[&str]| all.iter().map(ToString::to_string).collect::<Vec<_>>();
+            let mut desired = desired();
+            desired.settings.load_balancer_source_ranges = strings(ranges);
+            desired.settings.ip_family_policy = policy;
+            desired.settings.ip_families = requested.to_vec();
+            let mut current = Service::default();
+            current.spec.get_or_insert_default().ip_families = Some(strings(existing));
+            let spec = service(&pool(), &desired, Some(&current))
+                .unwrap()
+                .spec
+                .unwrap();
+            let written = spec.load_balancer_source_ranges.unwrap_or_default();
+            assert_eq!(written, [ranges, added].concat());
+        };
+    check(&[v4], both, &[], &[], &["::/128"]);
+    check(&[v6], both, &[], &[], &["0.0.0.0/32"]);
+    check(&[mapped], both, &[], &[], &["::/128"]);
+    check(&[v4], None, &[Family::V6], &[], &["::/128"]);
+    check(&[v4], None, &[], &["IPv6"], &["::/128"]);
+    check(&["0.0.0.0/32"], None, &[], &["IPv4", "IPv6"], &["::/128"]);
+    check(&[v4], None, &[], &[], &[]);
+    check(&[v4], Some(FamilyPolicy::SingleStack), &[], &["IPv4"], &[]);
+    check(&[v4, v6], both, &[], &["IPv4", "IPv6"], &[]);
+    check(&[], both, &[], &["IPv4", "IPv6"], &[]);
+}

@@ -1,0 +1,57 @@
+//! Keeps the shards of a pool out of a Service that still has the settings of another pool.
+//! Otherwise, a public load balancer could lead to an internal pool.
+//!
+//! The planner moves a Gateway only after its Service. But a Gateway that is placed as a new one can
+//! find a Service from an earlier class, and a class can change again during a move.
+
+use std::borrow::Cow;
+
+use api::ShardId;
+
+use super::{ClusterState, Lane};
+use crate::desired::DesiredService;
+use crate::service::pool_of;
+use crate::slices::resolve_unconfirmed;
+use crate::store::ObjectRef;
+
+impl ClusterState {
+    /// Whether a Service exists that has not got the settings of the desired pool.
+    pub(super) fn has_former_pool(&self, service: &ObjectRef, desired: &DesiredService) -> bool {
+        self.services.get(service).is_some_and(|current| {
+            // Admission can remove the annotation from a write that it accepts.
+            pool_of(current) != Some(desired.pool)
+                && (current.metadata.deletion_timestamp.is_some()
+                    || !self.plan(Lane::Service, service).is_empty())
+        })
+    }
+
+    /// The desired shards that must not be added to the slices yet.
+    pub(super) fn barred_shards(
+        &self,
+        service: &ObjectRef,
+        desired: &DesiredService,
+    ) -> Vec<ShardId> {
+        if !self.has_former_pool(service, desired) {
+            return Vec::new();
+        }
+        let former = self.services.get(service).and_then(pool_of);
+        let shards = desired.shards.iter().chain(&desired.leaving).copied();
+        shards
+            .filter(|shard| Some(shard.pool()) != former)
+            .collect()
+    }
+
+    /// Returns `desired` with the shards that its slices can have now. A barred shard stays if the
+    /// slices have its pod already, as an unconfirmed one does.
+    pub(super) fn with_permitted_shards(
+        &self,
+        service: &ObjectRef,
+        desired: &DesiredService,
+    ) -> DesiredService {
+        let mut restricted = Cow::Borrowed(desired);
+        for shard in self.barred_shards(service, desired) {
+            restricted.to_mut().unconfirmed.push(shard);
+        }
+        resolve_unconfirmed(&restricted, self.slices_of(service), self.shards.by_id())
+    }
+}
