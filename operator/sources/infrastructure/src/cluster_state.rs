@@ -28,7 +28,7 @@ use crate::name::service_name;
 use crate::observed::{ObservedService, Problem};
 use crate::routability::rejection;
 use crate::shards::Shards;
-use crate::slices::{SLICES_MAX, slice_name};
+use crate::slices::{SLICES_MAX, depends_on_leaving, slice_name};
 use crate::store::{ObjectRef, ObjectStore, RefIndex};
 
 /// The objects of a Gateway that have one queue, one back-off and one limit of concurrent writes.
@@ -329,7 +329,7 @@ impl ClusterState {
         };
         let resolved = self.with_permitted_shards(service, desired);
         let barred = self.barred_shards(service, desired);
-        resolved.shards.is_empty() && !resolved.leaving.is_empty()
+        depends_on_leaving(&resolved, self.shards.by_id())
             || desired.shards.iter().any(|shard| barred.contains(shard))
     }
 

@@ -90,6 +90,20 @@ pub(crate) fn resolve_unconfirmed<'a>(
     resolved
 }
 
+/// Whether only the leaving shards can be ready in the slices. The watch of pods can be behind the
+/// reports of the new shards.
+pub(crate) fn depends_on_leaving(
+    resolved: &DesiredService,
+    pods: &BTreeMap<ShardId, ShardPod>,
+) -> bool {
+    let can_be_ready = |shard: &ShardId| {
+        pods.get(shard).is_some_and(|pod| {
+            !pod.ips.is_empty() && (pod.ready || pod.running) && !pod.terminating
+        })
+    };
+    !resolved.leaving.is_empty() && !resolved.shards.iter().any(can_be_ready)
+}
+
 /// Returns the EndpointSlices that a Gateway needs: at least one for each IP family, or none without a valid listener.
 ///
 /// A shard that leaves the Gateway, or whose pod terminates, is not ready but still serving. Kubernetes sends connections to it

@@ -13,7 +13,7 @@ use crate::service::{
     families, immutable_difference, keep_admitted_fields, reset_family_policy, service,
     share_node_ports,
 };
-use crate::slices::{endpoint_slices, follow_service};
+use crate::slices::{depends_on_leaving, endpoint_slices, follow_service};
 use crate::store::ObjectRef;
 
 impl ClusterState {
@@ -90,7 +90,10 @@ impl ClusterState {
             // The slices need the IP families that the API server assigns to the Service.
             return Vec::new();
         };
-        let desired = self.with_permitted_shards(service, desired);
+        let mut desired = self.with_permitted_shards(service, desired);
+        if depends_on_leaving(&desired, self.shards.by_id()) {
+            desired.shards.append(&mut desired.leaving);
+        }
         let desired = endpoint_slices(&self.pool, &desired, &families, self.shards.by_id());
         let mut obsolete: BTreeSet<&ObjectRef> = self.slices_by_service.get(service).collect();
         let mut writes = Vec::new();

@@ -175,6 +175,31 @@ fn a_changed_pod_affects_only_the_gateways_on_it() {
 }
 
 #[test]
+fn a_leaving_shard_stays_ready_and_holds_the_move_until_another_pod_can_take_over() {
+    let mut run = Run::new();
+    run.pod(0, true, false);
+    let web = run.set_service(DesiredService {
+        shards: vec![ShardId(1)],
+        leaving: vec![ShardId(0)],
+        ..desired()
+    });
+    let check = |run: &mut Run, ready: &[bool], written: Option<Vec<ShardId>>| {
+        run.settle(&web);
+        let endpoints = run.state.slices_of(&web).flat_map(|slice| &slice.endpoints);
+        assert_eq!(
+            endpoints.map(crate::slices::is_ready).collect::<Vec<_>>(),
+            ready
+        );
+        assert_eq!(run.state.observed(&web).unwrap().endpoint_shards, written);
+    };
+    check(&mut run, &[true], None);
+    run.pod(1, false, false);
+    check(&mut run, &[true, false], None);
+    run.pod(1, true, false);
+    check(&mut run, &[false, true], Some(vec![ShardId(1)]));
+}
+
+#[test]
 fn changes_by_other_writers_are_reverted() {
     let mut run = Run::new();
     let web = run.set("web", &[0]);
