@@ -190,6 +190,24 @@ fn a_plan_fails_if_more_clients_can_connect() {
 }
 
 #[test]
+fn an_edit_of_a_pool_counts_like_a_move_of_its_gateways() {
+    #[rustfmt::skip] // a table
+    let cases = [
+        ("service: {type: ClusterIP}", "service: {}", 1, "loses service.type ClusterIP"),
+        ("service: {type: ClusterIP}", "service: {type: NodePort}", 1, "loses service.type ClusterIP"),
+        ("service: {loadBalancerSourceRanges: [10.0.0.0/8]}", "", 1, "loses service.loadBalancerSourceRanges"),
+        ("allowedClients: [{podSelector: {}}]", "", 1, "loses allowedClients"),
+        ("service: {annotations: {scheme: internal}}", "", 3, "other clients may reach its address"),
+        ("service: {loadBalancerClass: example.com/lb}", "", 3, "other clients may reach its address"),
+        ("", "service: {type: ClusterIP}", 0, "its address changes"),
+    ];
+    for (from, to, code, part) in cases {
+        let [old, new] = [from, to].map(|spec| pool("a", spec) + &class("a") + &gateway("a"));
+        expect(plan(old, new, ""), code, &[part]);
+    }
+}
+
+#[test]
 fn check_and_plan_report_a_refused_class_or_pool() {
     let check = |text: String| run("check all.yaml", &[("all.yaml", text)]);
     let valid = [pool("default", ""), pool("a", ""), class("a"), gateway("a")].concat();

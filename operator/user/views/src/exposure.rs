@@ -40,9 +40,11 @@ struct Exposure {
     is_pool_deleted: bool,
     front: Option<GatewayKey>,
     addresses: Vec<GatewayAddress>,
-    /// False if the next two fields lack the part of the pool or that of the Gateway.
+    /// False if the next three fields lack the part of the pool or that of the Gateway.
     are_settings_known: bool,
     service: ServiceSettings,
+    /// The settings of its pool, without its own.
+    pool_service: Option<ServiceSettings>,
     allowed_clients: Vec<Value>,
     first_port: Option<PortKey>,
 }
@@ -114,7 +116,10 @@ impl Exposures {
             let widenings = clients::widenings(old, new);
             // An annotation or a class can make a load balancer internal.
             let can_be_published = widenings.is_empty()
-                && (old.changes_pool(new) || old.can_change_pool(new) || old.is_pool_deleted)
+                && (old.changes_pool(new)
+                    || old.can_change_pool(new)
+                    || old.is_pool_deleted
+                    || old.gets_other_balancer(new))
                 && address != AddressChange::Stays
                 && !(new.are_settings_known && new.service_type() == ServiceType::ClusterIp);
             plan.unknown.extend(can_be_published.then(|| NotCompared {
@@ -169,6 +174,7 @@ impl Exposure {
             None => Some(ServiceSettings::default()),
         };
         let infrastructure = translation.infrastructure(front.as_ref().unwrap_or(key));
+        let pool_service = of_pool.clone();
         let settings = of_pool.zip(infrastructure).and_then(|(of_pool, own)| {
             let mut settings = match &own.parameters {
                 Some(parameters) => of_pool.overridden(parameters).ok()?,
@@ -186,6 +192,7 @@ impl Exposure {
                 && settings.is_some()
                 && !is_assumed(&Kind::ShardPool.object(&pool.namespace, &pool.name)),
             service: settings.unwrap_or_default(),
+            pool_service,
             allowed_clients: field("allowedClients")
                 .and_then(|peers| serde_json::from_value(peers).ok())
                 .unwrap_or_default(),
@@ -210,6 +217,18 @@ impl Exposure {
     fn changes_pool(&self, new: &Self) -> bool {
         let is_same = (self.is_in_main_pool && new.is_in_main_pool) || self.pool == new.pool;
         self.is_class_known && new.is_class_known && !is_same
+    }
+
+    /// Whether the pool asks for another kind of load balancer, which is like a move of all its Gateways.
+    fn gets_other_balancer(&self, new: &Self) -> bool {
+        let both = self.pool_service.as_ref().zip(new.pool_service.as_ref());
+        self.are_settings_known
+            && new.are_settings_known
+            && both.is_some_and(|(old, new)| {
+                old.service_type() != new.service_type()
+                    || old.load_balancer_class != new.load_balancer_class
+                    || old.annotations != new.annotations
+            })
     }
 
     /// Whether the Gateway gets another class, and the pool of one of the two is not known.

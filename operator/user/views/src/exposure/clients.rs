@@ -20,8 +20,7 @@ pub(super) struct Widening {
 type Effect = (LossEffect, Option<IpAddr>);
 
 pub(super) fn widenings(old: &Exposure, new: &Exposure) -> Vec<Widening> {
-    let is_published = old.changes_pool(new)
-        && old.service_type() == ServiceType::ClusterIp
+    let is_published = old.service_type() == ServiceType::ClusterIp
         && new.service_type() != ServiceType::ClusterIp;
     let effects = [
         (
