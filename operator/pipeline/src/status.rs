@@ -6,6 +6,7 @@ mod ingress;
 mod listener_sets;
 mod pace;
 mod pool_moves;
+mod withdrawn;
 mod written;
 
 use std::borrow::Cow;
@@ -199,6 +200,10 @@ impl StatusProjector {
                 self.statuses.write().set(&object, status, &now);
                 continue;
             }
+            if view.services.is_some() {
+                let statuses = &mut self.statuses.write();
+                withdrawn::withdraw(view.planner, view.unread, statuses, &object, &now);
+            }
             self.statuses.write().remove(&object);
             if let Some(route) = RouteKey::of(&object) {
                 self.progress.route_removed(&route);
@@ -246,7 +251,15 @@ impl StatusProjector {
                 || planner.versions().is_held(object)
                 || planner.index().rollbacks().contains_key(object)
         };
-        self.statuses.write().retain(has_status);
+        let statuses = &mut self.statuses.write();
+        if planner.translation().settings().pool.is_some() {
+            let now = format!("{:.0}", jiff::Timestamp::now());
+            let gone = statuses.objects().filter(|object| !has_status(object));
+            for object in gone.cloned().collect::<Vec<_>>() {
+                withdrawn::withdraw(planner, unread, statuses, &object, &now);
+            }
+        }
+        statuses.retain(has_status);
     }
 
     /// Discards state that only a leader needs. The next leader writes the unwritten statuses.

@@ -23,6 +23,7 @@ mod render;
 mod statuses;
 mod times;
 pub mod verdict;
+mod withdrawal;
 
 pub use defect::{Defect, defect, defects, replaced_restrictions, translated_defects};
 pub use folder::{StatusFolder, WriteError};
@@ -35,3 +36,4 @@ pub use render::{
 };
 pub use statuses::{Change, Statuses};
 pub use times::keep_transition_times;
+pub use withdrawal::{accepted_generation, is_withdrawal, withdrawal};

@@ -35,6 +35,8 @@ pub struct Statuses {
     backlog: BTreeSet<ObjectKey>,
     /// Gateways and ListenerSets whose status was set since the start. An older `Programmed` may no longer be true.
     set_gateways: BTreeSet<ObjectKey>,
+    /// What is written in place of a removal. Bound: the objects that exist.
+    withdrawals: BTreeMap<ObjectKey, Value>,
 }
 
 impl Statuses {
@@ -137,7 +139,7 @@ impl Statuses {
         let taken = shortlist(&mut all).into_iter();
         self.backlog = all.into_iter().collect();
         let change = |object| Change {
-            status: self.get(&object),
+            status: self.to_write(&object),
             object,
         };
         taken.map(change).collect()
@@ -153,7 +155,7 @@ impl Statuses {
                 .or_else(|| self.backlog.pop_first())
         {
             self.backlog.remove(&object);
-            let status = self.get(&object);
+            let status = self.to_write(&object);
             changes.push(Change { object, status });
         }
         self.backlog.extend(std::mem::take(&mut self.unsaved));
@@ -164,6 +166,7 @@ impl Statuses {
     pub fn discard_unsaved(&mut self) {
         self.unsaved.clear();
         self.backlog.clear();
+        self.withdrawals.clear();
     }
 
     /// Whether the last [`Statuses::take_some`] or [`Statuses::take_shortlist`] has left statuses.
@@ -217,6 +220,23 @@ impl Statuses {
         }
     }
 
+    /// Removes the status of an object that still exists, and has `last` written once. Unlike a
+    /// status, that is not restored after another controller has changed it.
+    pub fn withdraw(&mut self, key: &ObjectKey, last: Value) {
+        self.remove(key);
+        self.withdrawals.insert(key.clone(), last);
+    }
+
+    /// Forgets what [`Statuses::withdraw`] has left of a deleted object.
+    pub fn forget_withdrawal(&mut self, key: &ObjectKey) {
+        self.withdrawals.remove(key);
+    }
+
+    /// Whether this process has set the status of a Gateway or ListenerSet, and not only read it.
+    pub fn has_set(&self, key: &ObjectKey) -> bool {
+        self.set_gateways.contains(key)
+    }
+
     /// Removes the statuses of all objects for which `keep` returns false.
     pub fn retain(&mut self, keep: impl Fn(&ObjectKey) -> bool) {
         let removed = self.current.keys().filter(|key| !keep(key));
@@ -226,7 +246,12 @@ impl Statuses {
         }
     }
 
+    fn to_write(&self, key: &ObjectKey) -> Option<Value> {
+        self.get(key).or_else(|| self.withdrawals.get(key).cloned())
+    }
+
     fn store(&mut self, key: &ObjectKey, status: &Value) {
+        self.withdrawals.remove(key);
         self.current.insert(key.clone(), pack(status));
         match defects(status) {
             none if none.is_empty() => self.failing.remove(key),

@@ -3,6 +3,7 @@
 use api::condition::types;
 use api::kind::StatusShape;
 use api::{Kind, ObjectKey, controller_name};
+use operator_status::{accepted_generation, is_withdrawal};
 use serde_json::{Value, json};
 
 /// Conditions that an object or a listener can have.
@@ -63,7 +64,7 @@ const ANCESTORS: Entries = Entries {
 /// would change.
 ///
 /// Without a status of ours, our parents and ancestors are removed. Conditions stay: they do not name their controller, and
-/// the next one may have written them already.
+/// the next one may have written them already. A withdrawal replaces them unless they report a later generation.
 pub(crate) fn merged(object: &ObjectKey, current: &Value, ours: Option<&Value>) -> Option<Value> {
     let mut new = match current {
         Value::Object(_) => current.clone(),
@@ -75,6 +76,9 @@ pub(crate) fn merged(object: &ObjectKey, current: &Value, ours: Option<&Value>) 
         StatusShape::LoadBalancer => new["loadBalancer"] = ours?.get("loadBalancer")?.clone(),
         StatusShape::Conditions => merge_conditions(&mut new, ours?),
         StatusShape::Listeners => {
+            if is_withdrawal(ours?) && accepted_generation(current)? > accepted_generation(ours?)? {
+                return None;
+            }
             merge_conditions(&mut new, ours?);
             merge_listeners(&mut new, current);
         }

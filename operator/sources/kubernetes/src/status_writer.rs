@@ -485,8 +485,10 @@ impl StatusWriter {
     }
 }
 
-/// Whether the object has a newer generation than the one that the status reports.
+/// Whether the object has a newer generation than the one that the status reports. No later status
+/// follows a withdrawal.
 fn is_outdated(current: &StoredStatus, status: Option<&Value>) -> bool {
+    let status = status.filter(|status| !operator_status::is_withdrawal(status));
     let observed = status.and_then(observed_generation);
     let generation = current.generation;
     matches!((observed, generation), (Some(observed), Some(generation)) if observed < generation)

@@ -197,3 +197,33 @@ fn a_full_list_loses_the_conditions_that_only_name_policies() {
     );
     assert_eq!(merged[others.len()..], [programmed]);
 }
+
+#[test]
+fn a_withdrawal_replaces_only_our_last_status() {
+    let object = key(Kind::Gateway);
+    let theirs = json!({"type": "other.test/Checked", "status": "True"});
+    let served = |generation: i64| {
+        let own = [
+            types::ACCEPTED,
+            types::PROGRAMMED,
+            types::WITHIN_ERROR_BUDGET,
+        ]
+        .map(|type_| json!({"type": type_, "status": "True", "observedGeneration": generation}));
+        json!({
+            "conditions": ([&own[..], std::slice::from_ref(&theirs)].concat()),
+            "addresses": [{"value": "192.0.2.1"}], "listeners": [{"name": "http"}],
+        })
+    };
+    let withdrawal = operator_status::withdrawal(&served(3), "no class", "now").unwrap();
+    // Our last status may not have been written.
+    for generation in [2, 3] {
+        let status = merged(&object, &served(generation), Some(&withdrawal)).unwrap();
+        let conditions = [vec![theirs.clone()], list(&withdrawal, "conditions")].concat();
+        assert_eq!(
+            status,
+            json!({"conditions": conditions, "addresses": null, "listeners": null})
+        );
+        assert_eq!(merged(&object, &status, Some(&withdrawal)), None);
+    }
+    assert_eq!(merged(&object, &served(4), Some(&withdrawal)), None);
+}
