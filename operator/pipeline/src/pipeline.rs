@@ -214,7 +214,7 @@ impl Pipeline {
                 batch = source.next_unless(leads, !self.intake.is_empty()) => self.receive(batch, &mut source).await,
                 () = self.distributor.waking(), if leads => self.wake_workloads(),
                 _ = seconds.tick(), if leads => {
-                    self.follow_services().await;
+                    self.follow_services();
                     self.scale().await;
                     self.release_ports().await;
                     self.check_versions();

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use api::{ObjectKey, Revision};
+use api::{GatewayKey, ObjectKey, Revision};
 use api_snapshot::{Applied, ChangeNote, Command, Delta, Epoch, GatewayDelta, Origin};
 use api_telemetry::Chain;
 use operator_consensus::{Log, ProposeError};
@@ -218,6 +218,13 @@ impl Proposer {
                 }
                 Some(report) = self.reports.recv() => self.deferred.push_back(report),
             }
+        }
+    }
+
+    /// Activates revisions that no shard will prepare. After a failure, the caller asks again later.
+    pub(crate) async fn activate(&mut self, revisions: Vec<(GatewayKey, Revision)>) {
+        if let Err(error) = self.propose(Command::Activate(revisions).to_bytes()).await {
+            tracing::warn!(error = %Chain(&error), "cannot propose the activation");
         }
     }
 

@@ -332,9 +332,6 @@ impl GatewayServices {
                 continue;
             }
             let published = self.published.get(&gateway);
-            // A Gateway with invalid settings keeps its last Service. After a restart, its last settings are not known, and only
-            // its address is kept.
-            let settings = self.desired_settings(planner, &gateway);
             let parameters = planner.translation().config_map(&gateway);
             let is_unread = parameters.is_some_and(|key| planner.index().is_unread(key))
                 || self.pool_settings(planner, &gateway).is_none();
@@ -342,24 +339,13 @@ impl GatewayServices {
                 self.unread.insert(gateway);
                 continue;
             }
-            let kept = || {
-                let mut kept = published?.clone();
-                if let Some((of_pool, _)) = self.pool_settings(planner, &gateway) {
-                    kept.settings.confine_to(of_pool);
-                }
-                Some(kept)
-            };
-            let Some(settings) = settings.or_else(kept) else {
+            let Some(kept) = self.kept_service(planner, &gateway) else {
+                self.published.remove(&gateway);
                 self.service_controller.keep_address(gateway);
                 continue;
             };
             let desired = with_endpoints(
-                DesiredService {
-                    stale_wait: self
-                        .pool_settings(planner, &gateway)
-                        .and_then(|(_, wait)| wait),
-                    ..settings
-                },
+                self.with_settings(planner, &kept).unwrap_or(kept),
                 planner,
                 committed,
                 self.confirmations.get(&gateway),
@@ -502,8 +488,41 @@ impl GatewayServices {
         Some((&spec.service, spec.stale_endpoints_wait()))
     }
 
-    /// The settings of a Gateway's Service. `None` when they are invalid.
-    fn desired_settings(&self, planner: &Planner, gateway: &GatewayKey) -> Option<DesiredService> {
+    /// The Service of a Gateway that keeps the settings that it has. `None` without a valid Gateway.
+    fn kept_service(&self, planner: &Planner, gateway: &GatewayKey) -> Option<DesiredService> {
+        let object = planner.index().gateway(gateway)?;
+        let (of_pool, stale_wait) = self.pool_settings(planner, gateway).unzip();
+        let addresses = object.addresses.iter().map(|address| RequestedAddress {
+            type_: address.kind.clone(),
+            value: address.value.clone().unwrap_or_default(),
+            routability: address.routability.clone(),
+        });
+        Some(DesiredService {
+            gateway: gateway.clone(),
+            uid: object.meta.uid.clone(),
+            class: object.class_name.clone(),
+            ports: BTreeMap::new(),
+            shards: Vec::new(),
+            leaving: Vec::new(),
+            unconfirmed: Vec::new(),
+            withdrawn: Vec::new(),
+            labels: BTreeMap::new(),
+            annotations: BTreeMap::new(),
+            addresses: addresses.collect(),
+            pool: planner.service_pool(gateway).unwrap_or_default(),
+            settings: of_pool.cloned().unwrap_or_default(),
+            keeps_settings: true,
+            stale_wait: stale_wait.flatten(),
+        })
+    }
+
+    /// Adds the settings that a Gateway asks for. `None` when they are invalid, or are meant for a
+    /// pool that does not serve it yet.
+    fn with_settings(&self, planner: &Planner, kept: &DesiredService) -> Option<DesiredService> {
+        let gateway = &kept.gateway;
+        if planner.is_joining_pool(gateway) {
+            return None;
+        }
         let infrastructure = planner.translation().infrastructure(gateway)?;
         let (of_pool, _) = self.pool_settings(planner, gateway)?;
         let mut parameters = infrastructure.parameters.clone();
@@ -526,29 +545,13 @@ impl GatewayServices {
                 }
             },
         };
-        let addresses = infrastructure.addresses.iter();
-        let addresses = addresses.map(|address| RequestedAddress {
-            type_: address.kind.clone(),
-            value: address.value.clone().unwrap_or_default(),
-            routability: address.routability.clone(),
-        });
-        let addresses: Vec<_> = addresses.collect();
-        settings.type_ = Some(service_type(settings.service_type(), &addresses));
+        settings.type_ = Some(service_type(settings.service_type(), &kept.addresses));
         Some(DesiredService {
-            gateway: gateway.clone(),
-            uid: infrastructure.uid.clone(),
-            class: planner.index().gateway(gateway)?.class_name.clone(),
-            ports: BTreeMap::new(),
-            shards: Vec::new(),
-            leaving: Vec::new(),
-            unconfirmed: Vec::new(),
-            withdrawn: Vec::new(),
             labels: infrastructure.labels.clone(),
             annotations: infrastructure.annotations.clone(),
-            addresses,
-            pool: planner.service_pool(gateway).unwrap_or_default(),
             settings,
-            stale_wait: None,
+            keeps_settings: false,
+            ..kept.clone()
         })
     }
 }

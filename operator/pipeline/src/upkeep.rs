@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use operator_planner::Plan;
+use operator_planner::{Plan, removals_without_shards};
 
 use crate::pipeline::Pipeline;
 use crate::ports::probe;
@@ -47,21 +47,13 @@ impl Pipeline {
         self.commit_quietly(Plan::default()).await;
     }
 
-    /// Lets the Gateways change their pool whose Services have got its settings. Call it each second.
-    pub(crate) async fn follow_services(&mut self) {
-        let Some(services) = &self.services else {
-            return;
-        };
-        if self.proposer.needs_resync() {
-            return;
-        }
-        let written = |gateway: &_| services.written_pool(gateway);
-        let plan = self
-            .planner
-            .follow_services(&self.state.snapshot_copy(), written);
-        if let Some(plan) = plan {
-            services.publish_usage(&self.planner);
-            self.commit(plan, Cause::internal("gateways moved")).await;
+    /// Continues the moves to other pools that wait for their Services. Call it each second.
+    pub(crate) fn follow_services(&mut self) {
+        if let Some(services) = &mut self.services {
+            let written = |gateway: &_| services.written_pool(gateway);
+            let waiting = self.planner.follow_services(written);
+            // The wait can begin without a report about the Gateway, when its last member has moved.
+            services.mark_outdated(waiting);
         }
     }
 
@@ -135,8 +127,28 @@ impl Pipeline {
         }
     }
 
+    /// Completes the removal of the Gateways that have no running shard.
+    async fn complete_removals(&mut self) {
+        let Some(services) = &self.services else {
+            return;
+        };
+        let views = self.distributor.shards().into_iter();
+        let connected: BTreeSet<_> = views
+            .filter_map(|view| view.connected.then_some(view.shard))
+            .collect();
+        let pods = services.service_controller.pods();
+        let removals = pods.borrow().as_ref().map(|pods| {
+            let may_serve = |shard| connected.contains(&shard) || pods.is_running(shard);
+            removals_without_shards(&self.state.snapshot_copy(), may_serve)
+        });
+        if let Some(removals) = removals.filter(|removals| !removals.is_empty()) {
+            self.proposer.activate(removals).await;
+        }
+    }
+
     /// Retries excluded ports, checks certificates for expiry, and updates counts.
     pub(crate) async fn tick(&mut self) {
+        self.complete_removals().await;
         self.planner.measure_tables();
         if let Some(services) = &self.services {
             services.publish_usage(&self.planner);

@@ -3,7 +3,7 @@
 //! | state | committed placement | until |
 //! |---|---|---|
 //! | queued | unchanged | fewer than [`at_once_max`](Settings::at_once_max) Gateways are joining |
-//! | joining | `joining` contains the new shards | all of them serve the active revision |
+//! | joining | `joining` contains the new shards | all of them serve the active revision; in another pool, the Service must then get its settings |
 //! | overlapping, only with [`Settings::overlap`] | as for leaving, but the endpoints keep the old shards ready | the endpoints are written, and that time has passed |
 //! | leaving | the new shards are in `shards`, the old ones in `leaving` | the endpoints are written, [`Settings::leave_after`] has passed, and one of `shards` serves the active revision |
 //! | done | `leaving` is empty; the old shards drop the Gateway | |
@@ -13,6 +13,7 @@
 //! If the pool changes again during a move, the move continues from the current shards to the new destination.
 //! After a change of leader, moves continue from the committed placements.
 
+mod pool_change;
 mod queue;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,6 +78,8 @@ struct Move {
     serving: BTreeSet<ShardId>,
     /// Revision of the current placement. `None` until it is committed.
     committed_at: Option<Revision>,
+    /// The pool whose settings the Service has got since the placement last changed.
+    service_pool: Option<PoolNumber>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -152,6 +155,8 @@ impl Moves {
         let placements = self
             .in_progress
             .keys()
+            // A refused Service must not stop the autoscalers of two pools.
+            .filter(|gateway| !self.waits_for_service(gateway, allocator))
             .filter_map(|gateway| allocator.placement(gateway));
         let mut shards = placements.flat_map(|placement| placement.all_shards());
         self.queue.has_pool(pool) || shards.any(|shard| shard.pool() == pool)
@@ -286,6 +291,7 @@ impl Moves {
                 phase: Phase::Paused,
                 serving: BTreeSet::new(),
                 committed_at: Some(self.restarted_at),
+                service_pool: None,
             });
             let Some(planned) = allocator.start_move(&gateway) else {
                 current.phase = Phase::Paused;
@@ -320,7 +326,7 @@ impl Moves {
             }
             if has_changed {
                 if let Some(current) = self.in_progress.get_mut(&gateway) {
-                    current.committed_at = None;
+                    (current.committed_at, current.service_pool) = (None, None);
                 }
                 steps.push(MoveStep {
                     gateway,
@@ -409,9 +415,9 @@ impl Moves {
             let next = match current.phase {
                 Phase::Leaving { .. } if !is_reachable() => None,
                 Phase::Joining { .. }
-                    if !placement.joining.is_empty()
-                        && placement.joining.iter().all(is_serving)
-                        && allocator.misplaced_members(gateway).next().is_none() =>
+                    if current.has_joined(gateway, allocator)
+                        && !(self.settings.needs_service(gateway, allocator)
+                            && current.service_pool != allocator.pool_of(gateway)) =>
                 {
                     current.phase = self.settings.leaving(now, allocator.is_member(gateway));
                     allocator.switch_shards(gateway)
@@ -424,7 +430,7 @@ impl Moves {
                 _ => None,
             };
             let Some(placement) = next else { continue };
-            current.committed_at = None;
+            (current.committed_at, current.service_pool) = (None, None);
             if placement.leaving.is_empty() {
                 finished.push(gateway.clone());
             }

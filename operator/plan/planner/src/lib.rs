@@ -36,6 +36,7 @@ mod pool_changes;
 mod pools;
 mod port_release;
 mod reconcile;
+mod removals;
 mod shard_zones;
 mod sharded_fronts;
 mod sizes;
@@ -52,6 +53,7 @@ pub use operator_versions::{committed_fact, committed_gateway};
 pub use plan::{Change, Plan};
 pub use planner::{Planner, Settings};
 pub use pool::Pool;
+pub use removals::removals_without_shards;
 pub use tenant_status::TenantStatus;
 
 #[cfg(test)]

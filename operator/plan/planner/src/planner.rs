@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, ListenerKey, PoolNumber, PortKey, Revision};
+use api::{GatewayKey, ListenerKey, PortKey, Revision};
 use api_pool::Sizing;
 use api_snapshot::config::GatewaySpec;
 use api_snapshot::facts::Binding;
@@ -320,18 +320,6 @@ impl Planner {
         gateway: &GatewayKey,
         plan: &mut Plan,
     ) {
-        let pool = self.permitted_pool(gateway);
-        self.place_in(committed, gateway, pool, plan);
-    }
-
-    /// As [`Planner::place`], in a given pool; with `None`, in the one that the Gateway has.
-    pub(crate) fn place_in(
-        &mut self,
-        committed: &RoutingSnapshot,
-        gateway: &GatewayKey,
-        pool: Option<PoolNumber>,
-        plan: &mut Plan,
-    ) {
         let before = self.allocator.bindings(gateway).cloned();
         let before = before.unwrap_or_default();
         // After a start, thousands of listeners can wait for their Secrets. They matter only if a bound port has no other listener.
@@ -346,6 +334,7 @@ impl Planner {
             true => Vec::new(),
             false => self.versions.kept_listeners(committed, gateway),
         };
+        let pool = self.permitted_pool(gateway);
         let request = delta::placement_request(
             self.versions.index(),
             self.versions.translation(),

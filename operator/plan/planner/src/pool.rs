@@ -1,10 +1,10 @@
 //! What the planner knows about the pools.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::{GatewayKey, Name, PoolNumber};
+use api::{Name, PoolNumber};
 use api_pool::{PoolSize, ShardPoolSpec, Sizing};
 use operator_objects::spec::ShardPool;
 use operator_scaling::PoolScaler;
@@ -61,8 +61,6 @@ pub(crate) struct Pools {
     pub(crate) closed: Vec<Name>,
     /// Whether the spec of an additional pool has changed.
     pub(crate) has_changed: bool,
-    /// Gateways that change their pool as soon as their Services have its settings.
-    pub(crate) waiting_for_service: BTreeSet<GatewayKey>,
 }
 
 impl Pools {
@@ -76,7 +74,6 @@ impl Pools {
             numbers: BTreeMap::new(),
             closed: Vec::new(),
             has_changed: false,
-            waiting_for_service: BTreeSet::new(),
         }
     }
 }

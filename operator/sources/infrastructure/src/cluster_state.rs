@@ -327,6 +327,9 @@ impl ClusterState {
         let Some(Desired::Service(desired)) = self.desired.get(service) else {
             return false;
         };
+        if self.keeps_foreign(service, desired) {
+            return false;
+        }
         let resolved = self.with_permitted_shards(service, desired);
         let barred = self.barred_shards(service, desired);
         depends_on_leaving(&resolved, self.shards.by_id())

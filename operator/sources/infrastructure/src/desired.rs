@@ -35,6 +35,9 @@ pub struct DesiredService {
     pub pool: PoolNumber,
     /// Settings of the Service.
     pub settings: ServiceSettings,
+    /// Whether the existing Service keeps its settings, and none is created. It still follows
+    /// `ports`, and is confined to the source ranges of `settings`, which are then those of the pool.
+    pub keeps_settings: bool,
     /// How long the pool waits for slices that cannot be written; `None` without a limit.
     pub stale_wait: Option<Duration>,
 }

@@ -15,6 +15,9 @@ const APPLIED: &str = "shardway.dev/applied";
 
 /// Adds the annotation with the hash of `object`.
 pub(crate) fn set_applied_hash<K: Resource + Serialize>(object: &mut K) {
+    if let Some(annotations) = &mut object.meta_mut().annotations {
+        annotations.remove(APPLIED);
+    }
     // Our objects consist of plain data, which can always be serialized.
     let json = serde_json::to_vec(object).unwrap_or_default();
     let annotations = object.meta_mut().annotations.get_or_insert_default();

@@ -31,6 +31,7 @@ mod cluster_state;
 mod desired;
 mod difference;
 mod failures;
+mod kept_service;
 mod labels;
 mod metrics;
 mod name;

@@ -58,6 +58,7 @@ pub fn new_gateway(pool: &ShardPool, class: &str, namespace: &str, pods: &[Pod])
         annotations: BTreeMap::new(),
         addresses: Vec::new(),
         stale_wait: None,
+        keeps_settings: false,
         pool: api::PoolNumber::MAIN,
         settings: pool.spec.service.clone(),
     };

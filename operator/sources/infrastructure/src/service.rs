@@ -133,7 +133,7 @@ fn current_ports(current: &ServiceSpec) -> Vec<ServicePort> {
     ports.collect()
 }
 
-fn service_port(port: PortKey, target: IntOrString) -> ServicePort {
+pub(crate) fn service_port(port: PortKey, target: IntOrString) -> ServicePort {
     ServicePort {
         name: Some(port_name(port)),
         protocol: Some(port.transport.as_str().into()),
@@ -205,7 +205,7 @@ fn spec(
 /// ranges of its own family, and admits all clients if there are none.
 ///
 /// A family that the Service neither has nor requests gets none: some load balancers refuse it.
-fn close_families_without_range(spec: &mut ServiceSpec, current: Option<&ServiceSpec>) {
+pub(crate) fn close_families_without_range(spec: &mut ServiceSpec, current: Option<&ServiceSpec>) {
     let policy = spec.ip_family_policy.as_deref();
     let requests_both = policy.is_some_and(|policy| policy != FamilyPolicy::SingleStack.as_str());
     let existing = current.and_then(|current| current.ip_families.as_ref());

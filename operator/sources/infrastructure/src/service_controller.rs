@@ -126,7 +126,7 @@ impl ServiceController {
 
     /// Keeps the existing Service of a Gateway, and with it the address, but deletes its EndpointSlices.
     ///
-    /// For a Gateway that cannot be served with its current settings. Its target ports can be assigned to another Gateway.
+    /// For a Gateway that is not served, but may be again. Its target ports can be assigned to another Gateway.
     pub fn keep_address(&self, gateway: GatewayKey) {
         self.set_desired(gateway.clone(), Desired::AddressOnly(gateway));
     }

@@ -128,6 +128,12 @@ impl ShardPods {
         zones.collect()
     }
 
+    /// Whether a shard has a pod whose container runs. That stays true on a lost node.
+    pub fn is_running(&self, shard: ShardId) -> bool {
+        let pod = self.pods.get(&shard);
+        pod.is_some_and(|(pod, _)| pod.running || pod.ready)
+    }
+
     /// The highest shard of each additional pool that has pods.
     pub fn additional_pools(&self) -> BTreeMap<Name, ShardId> {
         let pods = self.pods.range(PoolNumber::MAIN.range().end..);

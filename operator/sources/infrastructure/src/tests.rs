@@ -48,6 +48,7 @@ pub(crate) fn desired() -> DesiredService {
         annotations: strings(&[("both", "gateway")]),
         addresses: Vec::new(),
         stale_wait: None,
+        keeps_settings: false,
         pool: api::PoolNumber::MAIN,
         settings: ServiceSettings {
             annotations: strings(&[("both", "pool"), ("cloud.example/kind", "internal")]),

@@ -599,6 +599,7 @@ impl<'a> Run<'a> {
             labels: BTreeMap::new(),
             annotations: BTreeMap::new(),
             addresses: Vec::new(),
+            keeps_settings: false,
             stale_wait: None,
             pool: api::PoolNumber::MAIN,
             settings: ServiceSettings::default(),

@@ -140,7 +140,7 @@ impl Translation {
             _ => {}
         }
         if new.pool.is_some()
-            && old.is_some_and(|old| old.pool != new.pool || old.stays && !new.stays)
+            && old.is_some_and(|old| old.pool != new.pool || old.stays != new.stays)
         {
             update.pools.insert(key.clone());
             update.mark_listener_sets(view, key);

@@ -79,6 +79,13 @@ impl Allocator {
         self.unreleased(gateway).map(|allocation| allocation.pool)
     }
 
+    /// The pool that still gets the clients of a Gateway which counts for another one.
+    pub fn former_pool(&self, gateway: &GatewayKey) -> Option<PoolNumber> {
+        let allocation = self.unreleased(gateway)?;
+        let mut pools = allocation.shards.iter().map(|shard| shard.pool());
+        pools.find(|pool| *pool != allocation.pool)
+    }
+
     /// Whether a tenant has shards in any pool.
     pub fn has_tenant(&self, tenant: &TenantId) -> bool {
         self.pools()

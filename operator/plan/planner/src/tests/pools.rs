@@ -157,12 +157,10 @@ fn restart_in_cluster(world: &mut World, manifests: &str) {
     restart_with(world, planner, manifests);
 }
 
-/// Reports that each Service has the settings of a pool, and lets the moves run.
+/// Lets the moves run while each Service has the settings of a pool.
 fn run_with_services_of(world: &mut World, pool: u32) {
-    let written = |_: &GatewayKey| Some(PoolNumber(pool));
-    if let Some(plan) = world.planner.follow_services(&world.committed, written) {
-        world.commit(plan);
-    }
+    run(world, &[0, 1]);
+    world.planner.follow_services(|_| Some(PoolNumber(pool)));
     run(world, &[0, 1]);
 }
 
@@ -175,15 +173,30 @@ fn with_changed_class() -> World {
 }
 
 #[test]
+fn a_service_changes_only_while_the_new_pool_serves_its_gateway() {
+    let mut world = with_changed_class();
+    for (running, pool) in [(&[0][..], 0), (&[0, 1], 1), (&[0], 0)] {
+        run(&mut world, running);
+        let planner = &world.planner;
+        assert_eq!(planner.service_pool(&key("web")), Some(PoolNumber(pool)));
+        assert_eq!(planner.is_joining_pool(&key("web")), pool == 0);
+    }
+    restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "internal")));
+    assert!(world.planner.is_joining_pool(&key("web")));
+}
+
+#[test]
 fn a_gateway_changes_its_pool_only_after_its_service() {
     let mut world = with_changed_class();
     for _leader in 0..2 {
-        assert_eq!(world.planner.service_pool(&key("web")), Some(PoolNumber(1)));
         run_with_services_of(&mut world, 0);
-        assert_eq!(pools_of(&world, "web"), [0]);
-        assert_eq!(world.planner.moving(), (0, 0));
-        let counts_for = world.planner.allocator().pool_of(&key("web"));
-        assert_eq!(counts_for, Some(PoolNumber::MAIN));
+        let planner = &world.planner;
+        assert_eq!(planner.service_pool(&key("web")), Some(PoolNumber(1)));
+        let shards = placement(&world, "web").unwrap().shards;
+        assert_eq!(shards, [ShardId(0), ShardId(1)]);
+        for pool in [0, 1].map(PoolNumber) {
+            assert!(!planner.moves.is_moving_in(pool, planner.allocator()));
+        }
         restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "internal")));
     }
     run_with_services_of(&mut world, 1);
@@ -195,16 +208,39 @@ fn a_gateway_changes_its_pool_only_after_its_service() {
 fn a_gateway_stops_waiting_for_a_pool_that_it_no_longer_wants_or_may_use() {
     for edit in [gateway_of("web", "shardway"), class("internal", "intrnal")] {
         let mut world = with_changed_class();
+        run(&mut world, &[0, 1]);
         world.change(events(&edit));
         let wanted = world.planner.service_pool(&key("web"));
         assert_eq!(wanted, Some(PoolNumber::MAIN));
         // The report was on its way.
         run_with_services_of(&mut world, 1);
-        assert_eq!(pools_of(&world, "web"), [0]);
+        let placed = placement(&world, "web").unwrap();
+        assert_eq!(placed.shards, [ShardId(0), ShardId(1)]);
+        assert_eq!(placed.joining, []);
         world.change(events(&(two_pools() + &gateway_of("web", "internal"))));
         run_with_services_of(&mut world, 1);
         assert_eq!(placement(&world, "web").unwrap().shards[0], ShardId(1000));
     }
+}
+
+#[test]
+fn the_removal_of_a_gateway_needs_no_shard_if_none_of_them_runs() {
+    let mut world = World::new(&pool("default", 2));
+    restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "internal")));
+    let removals = |world: &World, running: u32| {
+        let may_serve = |shard| shard == ShardId(running);
+        crate::removals_without_shards(&world.committed, may_serve)
+    };
+    assert_eq!(removals(&world, 0), []);
+    let mut plan = Plan::default();
+    world
+        .planner
+        .remove_gateway(&world.committed, &key("web"), &mut plan);
+    let revision = Revision(world.committed.revision().0 + 1);
+    let removal = api_snapshot::Command::Commit(plan.delta);
+    world.committed.apply(revision, removal);
+    assert_eq!(removals(&world, 1001), []);
+    assert_eq!(removals(&world, 0), [(key("web"), revision)]);
 }
 
 #[test]

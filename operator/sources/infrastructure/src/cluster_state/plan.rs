@@ -9,6 +9,7 @@ use kube::{Resource, ResourceExt};
 
 use super::{ClusterState, Lane, Write};
 use crate::desired::{Desired, DesiredService};
+use crate::kept_service;
 use crate::service::{
     families, immutable_difference, keep_admitted_fields, reset_family_policy, service,
     share_node_ports,
@@ -21,6 +22,9 @@ impl ClusterState {
     /// those of the other lane. Writes that depend on their results are in the next plan.
     pub(crate) fn plan(&self, lane: Lane, service: &ObjectRef) -> Vec<Write> {
         let must_delete = match (self.desired.get(service), lane) {
+            (Some(Desired::Service(desired)), Lane::Service) if desired.keeps_settings => {
+                return self.kept_write(service, desired).into_iter().collect();
+            }
             (Some(Desired::Service(desired)), Lane::Service) => {
                 return self.service_write(service, desired).into_iter().collect();
             }
@@ -74,6 +78,17 @@ impl ClusterState {
             .then(|| Write::ApplyService(Box::new(desired), Some(uid(current))))
     }
 
+    fn kept_write(&self, object: &ObjectRef, desired: &DesiredService) -> Option<Write> {
+        let current = self.services.get(object)?;
+        if current.metadata.deletion_timestamp.is_some() || self.keeps_foreign(object, desired) {
+            return None;
+        }
+        let updated = kept_service::updated(desired, current)?;
+        self.services
+            .needs_write(&updated)
+            .then(|| Write::ApplyService(Box::new(updated), Some(uid(current))))
+    }
+
     fn slice_writes(&self, service: &ObjectRef, desired: &DesiredService) -> Vec<Write> {
         let (families, labels, ports) = if let Some(current) = self.services.get(service) {
             let ports = current.spec.as_ref().and_then(|spec| spec.ports.as_deref());
@@ -93,6 +108,13 @@ impl ClusterState {
         let mut desired = self.with_permitted_shards(service, desired);
         if depends_on_leaving(&desired, self.shards.by_id()) {
             desired.shards.append(&mut desired.leaving);
+        }
+        if desired.keeps_settings {
+            let current = self.services.get(service);
+            let spec = current.and_then(|current| current.spec.as_ref());
+            desired.settings = spec.map(kept_service::settings_of).unwrap_or_default();
+            let slice = self.slices_of(service).next();
+            desired.labels = slice.map_or(labels, ResourceExt::labels).clone();
         }
         let desired = endpoint_slices(&self.pool, &desired, &families, self.shards.by_id());
         let mut obsolete: BTreeSet<&ObjectRef> = self.slices_by_service.get(service).collect();

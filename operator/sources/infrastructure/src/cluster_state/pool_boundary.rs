@@ -7,6 +7,7 @@
 use std::borrow::Cow;
 
 use api::ShardId;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::{ClusterState, Lane};
 use crate::desired::DesiredService;
@@ -20,9 +21,26 @@ impl ClusterState {
         self.services.get(service).is_some_and(|current| {
             // Admission can remove the annotation from a write that it accepts.
             pool_of(current) != Some(desired.pool)
-                && (current.metadata.deletion_timestamp.is_some()
+                && (desired.keeps_settings
+                    || current.metadata.deletion_timestamp.is_some()
                     || !self.plan(Lane::Service, service).is_empty())
         })
+    }
+
+    /// Whether the Service that keeps its settings was written for an earlier Gateway of this name.
+    /// Its settings could admit clients that this one excludes.
+    pub(super) fn keeps_foreign(&self, service: &ObjectRef, desired: &DesiredService) -> bool {
+        let is_own = |meta: &ObjectMeta| {
+            let mut owners = meta.owner_references.iter().flatten();
+            owners.any(|owner| owner.uid == desired.uid)
+        };
+        let current = self.services.get(service);
+        desired.keeps_settings
+            && current.is_some_and(|current| !is_own(&current.metadata))
+            // Admission can remove the owner of a Service that is in use.
+            && !self
+                .slices_of(service)
+                .any(|slice| is_own(&slice.metadata) && !slice.endpoints.is_empty())
     }
 
     /// The desired shards that must not be added to the slices yet.
@@ -31,11 +49,14 @@ impl ClusterState {
         service: &ObjectRef,
         desired: &DesiredService,
     ) -> Vec<ShardId> {
+        let shards = desired.shards.iter().chain(&desired.leaving).copied();
+        if self.keeps_foreign(service, desired) {
+            return shards.collect();
+        }
         if !self.has_former_pool(service, desired) {
             return Vec::new();
         }
         let former = self.services.get(service).and_then(pool_of);
-        let shards = desired.shards.iter().chain(&desired.leaving).copied();
         shards
             .filter(|shard| Some(shard.pool()) != former)
             .collect()

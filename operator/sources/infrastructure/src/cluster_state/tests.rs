@@ -10,6 +10,7 @@ use crate::desired::DesiredService;
 use crate::requests::Failure;
 use crate::tests::{desired, pool};
 
+mod kept;
 mod pools;
 
 /// A cluster state, and an API server that accepts every write.

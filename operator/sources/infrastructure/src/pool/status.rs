@@ -213,6 +213,10 @@ fn degraded(failed: &[FailedWrite]) -> Option<ConditionContent> {
 }
 
 fn waiting_for_gateways(gateways: Option<u32>) -> ConditionContent {
+    if gateways == Some(0) {
+        let message = "the ShardPool is deleted when its shards have dropped the Gateways that have left. If this lasts, a pod runs without contact to the operator; see `shardway shards`";
+        return (true, Reason::ScaleInPending, message.to_owned());
+    }
     let message = format!(
         "the ShardPool is deleted when its Gateways have left; it has {}. Give them the class of another pool, or delete them",
         gateways.unwrap_or_default()
