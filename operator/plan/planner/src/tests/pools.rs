@@ -42,7 +42,7 @@ fn restart(world: &mut World, manifests: &str) {
 
 fn restart_with(world: &mut World, planner: Planner, manifests: &str) {
     world.planner = planner;
-    world.planner.set_sizing(api_pool::Sizing::fixed(2, 2));
+    world.planner.set_main_sizing(api_pool::Sizing::fixed(2, 2));
     world
         .planner
         .versions_mut()
