@@ -4,7 +4,6 @@ mod ends;
 mod frames;
 mod handshakes;
 mod memory;
-mod nat;
 mod paths;
 mod tenants;
 

@@ -2,5 +2,6 @@
 
 mod clear_text;
 mod drains;
+mod http3;
 mod pool;
 mod tls;

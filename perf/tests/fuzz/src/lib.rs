@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `hello` | the first bytes of a TLS connection |
 //! | `hop` | the handshake between two shards of a sharded address |
-//! | `http3` | a stream of an HTTP/3 client |
+//! | `http3` | a stream or the first packet of an HTTP/3 client |
 //! | `log` | records of the Raft log |
 //! | `manifests` | YAML, from the file to the translated entries |
 //! | `processor` | the answers of an external processor |

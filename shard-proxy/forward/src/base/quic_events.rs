@@ -4,8 +4,10 @@
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum QuicEvent {
     Connected,
+    HandshakesFull,
     Ignored,
     NewAddress,
+    OtherShard,
     OtherWorker,
     QueueFull,
     Retry,
@@ -15,10 +17,12 @@ pub(crate) enum QuicEvent {
 
 impl QuicEvent {
     /// In the order of the variants.
-    pub(crate) const LABELS: [&str; 8] = [
+    pub(crate) const LABELS: [&str; 10] = [
         "connected",
+        "handshakes_full",
         "ignored",
         "new_address",
+        "other_shard",
         "other_worker",
         "queue_full",
         "retry",

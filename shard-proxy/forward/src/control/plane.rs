@@ -30,7 +30,7 @@ use crate::base::config::ForwardConfig;
 use crate::base::stats::WorkerStats;
 use crate::control::worker::{self, Command};
 use crate::downstream::listening::longest_drain;
-use crate::downstream::quic::Identity;
+use crate::downstream::quic::{Fronts, Identity};
 use crate::protocol::credentials::Credentials;
 use crate::state::context::{CloseMode, Members, Phase, Worker};
 use crate::state::gateway::Gateway;
@@ -69,6 +69,7 @@ pub struct DataPlane {
     /// Gateways whose move has begun. Each report removes those whose move has ended.
     leaving_gateways: Mutex<HashMap<GatewayKey, Weak<Gateway>>>,
     sockets: Mutex<Sockets>,
+    quic: Arc<Fronts>,
     workers: Vec<mpsc::Sender<Command>>,
     draining: AtomicBool,
     shares: Arc<Shares>,
@@ -105,11 +106,15 @@ impl DataPlane {
         let backends = Arc::new(Backends::new(&config, Arc::clone(&credentials)));
         let policies = PolicyState::new(&config, Arc::clone(&backends), Arc::clone(&gateways));
         let (mut hop_port, peer_address) = HopPort::reserve(&config);
-        let peer_address = policies.limits.start_exchange(
+        let peer_socket = policies.limits.start_exchange(
             config.shard,
             peer_address,
             Arc::clone(&policies.refreshes),
         )?;
+        let peer_address = peer_socket
+            .as_ref()
+            .and_then(|socket| socket.local_addr().ok());
+        let quic = Fronts::new(Identity::new(config.shard, config.workers)?, peer_socket);
         let metrics = Arc::new(PlaneMetrics {
             workers: stats,
             gateways: Arc::clone(&gateways),
@@ -136,7 +141,7 @@ impl DataPlane {
             );
             let create =
                 move || Worker::new(index, config, stats, shares, pressure, members, policies);
-            worker::start(index, create, receiver)?;
+            worker::start(index, create, Arc::clone(&quic), receiver)?;
             // The channel is empty, so it has room.
             let _ = commands.try_send(Command::ServeHops(hop_port.add_worker()));
             workers.push(commands);
@@ -153,7 +158,8 @@ impl DataPlane {
             pending: PendingGateways::default(),
             moved_gateways: Mutex::default(),
             leaving_gateways: Mutex::default(),
-            sockets: Mutex::new(Sockets::new(Identity::new(config.shard, config.workers)?)),
+            sockets: Mutex::new(Sockets::new(Arc::clone(&quic.identity))),
+            quic,
             tenants: Mutex::default(),
             stages: Mutex::default(),
             meter: Mutex::default(),
@@ -202,6 +208,11 @@ impl DataPlane {
             }
         }
         self.members.set_fact(key, fact.as_ref());
+        if let FactKey::ShardedFront(front) = key {
+            let directory = self.members.directory(front);
+            self.quic
+                .set(front, directory.and_then(|directory| directory.secret));
+        }
         if let Some(Fact::ShardedFront(_)) = fact {
             self.hop_port.lock().listen(&self.config, self.peer_address);
         }
@@ -220,7 +231,7 @@ impl DataPlane {
     /// tell the HTTP/3 clients of its predecessor that their connections have ended. Call it before
     /// the first activation.
     pub fn set_stored_secret(&self, secret: [u8; 32]) {
-        self.sockets.lock().quic.set_secret(secret);
+        self.quic.identity.set_secret(secret);
     }
 
     /// Sets the zone of a shard that was started without one.
@@ -408,7 +419,7 @@ impl DataPlane {
         let close_idle = (deadline / 4).min(DRAIN_IDLE_MAX);
         let mut closing = false;
         let mut poll = tokio::time::interval(Duration::from_millis(10));
-        while self.load().connections > 0 {
+        while self.load().connections > 0 || self.quic.is_passing_on() {
             if begun.elapsed() >= deadline {
                 self.command(|done| Command::CutOff { done }).await;
                 while self.load().connections > 0 && begun.elapsed() < deadline + CUT_OFF_MAX {

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +18,7 @@ use crate::downstream::connection;
 use crate::downstream::datagrams::UdpListening;
 use crate::downstream::hop_listener::{HopSocket, serve_hops};
 use crate::downstream::listening::{Listening, end_connections};
-use crate::downstream::quic::{QuicPort, SocketGroup};
+use crate::downstream::quic::{Fronts, QuicPort, QuicPorts, SocketGroup};
 use crate::state::context::{CloseMode, Phase, Socket, SocketId, SocketSpec, Worker};
 use crate::state::memory::Release;
 use crate::upstream::HealthChecks;
@@ -69,6 +68,7 @@ pub(crate) enum Command {
 pub(crate) fn start(
     index: usize,
     create: impl FnOnce() -> Rc<Worker> + Send + 'static,
+    fronts: Arc<Fronts>,
     commands: mpsc::Receiver<Command>,
 ) -> io::Result<()> {
     // A local runtime cannot leave the thread that builds it, so that thread reports the result.
@@ -79,7 +79,7 @@ pub(crate) fn start(
         match builder.enable_all().build_local(LocalOptions::default()) {
             Ok(runtime) => {
                 let _ = report.send(Ok(()));
-                runtime.block_on(run(create(), commands));
+                runtime.block_on(run(create(), fronts, commands));
             }
             Err(error) => drop(report.send(Err(error))),
         }
@@ -87,7 +87,7 @@ pub(crate) fn start(
     started.recv().map_err(io::Error::other)?
 }
 
-async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
+async fn run(worker: Rc<Worker>, fronts: Arc<Fronts>, mut commands: mpsc::Receiver<Command>) {
     let mut sockets: HashMap<SocketId, Served> = HashMap::new();
     worker.scheduler.start(worker.config.scheduler_interval);
     if worker.index == 0 {
@@ -100,7 +100,9 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
         checks.start();
     }
     let mut all = AllSockets::default();
-    let mut quic_ports = QuicPorts::new();
+    let quic_ports = QuicPorts::start(&worker, fronts, |open, client, admitted| {
+        Box::pin(connection::serve_quic(open, client, admitted))
+    });
     let mut sweep = tokio::time::interval(SWEEP_INTERVAL);
     sweep.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut release = Release::new(worker.config.memory);
@@ -112,7 +114,7 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                 Some(Command::Open { .. }) if worker.phase.get() != Phase::Serving => {}
                 Some(Command::Open { id, socket, spec }) => {
                     let address = spec.address;
-                    match Served::start(&worker, socket, spec, &mut quic_ports) {
+                    match Served::start(&worker, socket, spec, &quic_ports) {
                         Ok(served) => {
                             all.add(&served.socket());
                             sockets.insert(id, served);
@@ -180,16 +182,13 @@ async fn run(worker: Rc<Worker>, mut commands: mpsc::Receiver<Command>) {
                 if let Some(idle_max) = worker.pressure.idle_max() {
                     worker.open_connections.close_idle(&worker, idle_max);
                 }
-                quic_ports.retain(|_, port| port.upgrade().inspect(|port| port.sweep()).is_some());
+                quic_ports.sweep();
                 timer::fire();
                 release.check();
             }
         }
     }
 }
-
-/// The open ports for HTTP/3, also the stopped ones.
-type QuicPorts = HashMap<SocketAddr, Weak<QuicPort>>;
 
 /// An open socket.
 enum Served {
@@ -203,29 +202,18 @@ impl Served {
         worker: &Rc<Worker>,
         socket: BoundSocket,
         spec: SocketSpec,
-        quic_ports: &mut QuicPorts,
+        quic_ports: &QuicPorts,
     ) -> io::Result<Self> {
-        let draining = quic_ports.get(&spec.address).and_then(Weak::upgrade);
         Ok(match socket {
             BoundSocket::Tcp(listener) => {
                 Self::Tcp(Listening::start(worker, Acceptor::new(listener)?, spec))
             }
             BoundSocket::Udp(socket) => {
-                draining.inspect(|port| port.displace());
+                quic_ports.at(spec.address).inspect(|port| port.displace());
                 let socket = UdpSocket::from_std(socket)?;
                 Self::Udp(UdpListening::start(worker, socket, spec))
             }
-            BoundSocket::Quic(group) => match draining {
-                Some(port) if port.resume(&group, &spec) => Self::Quic(port),
-                _ => {
-                    let address = spec.address;
-                    let port = QuicPort::start(worker, group, spec, |open, client, admitted| {
-                        Box::pin(connection::serve_quic(open, client, admitted))
-                    })?;
-                    quic_ports.insert(address, Rc::downgrade(&port));
-                    Self::Quic(port)
-                }
-            },
+            BoundSocket::Quic(group) => Self::Quic(quic_ports.open(group, spec)?),
         })
     }
 

@@ -181,24 +181,9 @@ struct Selected {
     action: Option<TlsAction>,
 }
 
-/// As [`select_listener_of`], for QUIC. No listener takes the name of a member on other shards.
-fn select_listener(client: &Client, name: &str) -> Option<Selected> {
-    let member = match client.worker.members.find(&client.socket, name) {
-        Some(Owner::Remote(_)) => {
-            return Some(Selected {
-                member: None,
-                action: None,
-            });
-        }
-        Some(Owner::Local(member)) => Some(client.socket.for_member(&client.worker, member)),
-        None => None,
-    };
-    select_listener_of(client, member, name)
-}
-
 /// Passes a connection to the tenant of its server name, with the socket of its member if it has
 /// one. `None`, with a log message, if that tenant cannot have it.
-fn select_listener_of(client: &Client, member: Option<Rc<Socket>>, name: &str) -> Option<Selected> {
+fn select_listener(client: &Client, member: Option<Rc<Socket>>, name: &str) -> Option<Selected> {
     let refuse = |client: &Client, refused: NoSeat| {
         client
             .worker
@@ -273,7 +258,7 @@ async fn serve_tls(
             }
         },
     };
-    let Some(Selected { member, action }) = select_listener_of(client, member, name) else {
+    let Some(Selected { member, action }) = select_listener(client, member, name) else {
         return Ok(None);
     };
     let client = member.as_ref().unwrap_or(client);

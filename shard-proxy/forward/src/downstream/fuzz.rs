@@ -15,7 +15,8 @@ pub fn processor(bytes: &[u8]) {
     crate::request::processor::fuzz(bytes);
 }
 
-/// Reads the frames and the fields of an HTTP/3 stream.
+/// Reads the frames and the fields of an HTTP/3 stream, and the first packet of its connection.
 pub fn http3(bytes: &[u8]) {
     crate::protocol::http3::fuzz(bytes);
+    crate::downstream::quic::fuzz(bytes);
 }

@@ -13,8 +13,10 @@ pub(crate) mod handshake;
 mod open;
 mod relay;
 mod request;
+mod serving;
 
 pub(crate) use self::exchange::receive;
-pub(crate) use self::open::{NoHop, Opened, open};
+pub(crate) use self::open::{NoHop, Opened, entry_port, open};
 pub(crate) use self::relay::relay;
 pub(crate) use self::request::{SENDS_MAX, accept, find_hop, mark, unmark, widen_head_limits};
+pub(crate) use self::serving::{front_without_table, passed_member};

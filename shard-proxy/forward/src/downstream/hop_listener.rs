@@ -23,13 +23,11 @@ use crate::base::cause::ConnectionCause;
 use crate::base::hop_events::HopEvent;
 use crate::downstream::acceptor::Acceptor;
 use crate::downstream::connection::{self, ChosenMember};
-use crate::downstream::hop::handshake::{
-    Answer, Context, Frame, Header, PassedClient, REFERRED_MAX, greeting,
-};
-use crate::downstream::hop::receive;
+use crate::downstream::hop::handshake::{Answer, Context, Frame, Header, PassedClient, greeting};
+use crate::downstream::hop::{passed_member, receive};
 use crate::downstream::listening::{ACCEPT_PAUSE, is_connection_error};
 use crate::protocol::tcp_socket::TcpSocket;
-use crate::state::context::{Client, OpenConnection, Owner, Phase, Search, TerminatedTls, Worker};
+use crate::state::context::{Client, OpenConnection, TerminatedTls, Worker};
 use crate::tenancy::shares::FRONT_TENANT;
 
 /// Connections of a worker that have not ended their handshake.
@@ -190,28 +188,7 @@ impl HopListener {
         secret: GatewaySecret,
     ) -> Result<Admitted, Answer> {
         let (worker, port) = (&self.worker, &passed.port);
-        let found = worker.members.search(Search {
-            front: &port.front,
-            port: port.listener_port,
-            is_tls: port.is_tls,
-            host: &passed.host,
-            chosen: Some(&passed.member),
-        });
-        // If the two shards disagree about the member, neither knows which of them is right.
-        let owner = found.ok().flatten();
-        let member = match owner.filter(|owner| *owner.key() == passed.member) {
-            Some(Owner::Local(member)) => member,
-            Some(Owner::Remote(remote)) => {
-                let location = remote.member.location.load();
-                let shards = location.iter().flat_map(|location| &location.shards);
-                let referred = shards.copied().take(REFERRED_MAX).collect();
-                return Err(Answer::NotHere(referred));
-            }
-            None => return Err(Answer::NotHere(Vec::new())),
-        };
-        if worker.phase.get() != Phase::Serving && !passed.is_last_resort {
-            return Err(Answer::Draining);
-        }
+        let member = passed_member(worker, passed)?;
         let (socket, config) = self.mirrors.mirror(worker, header.token, port, secret);
         let open = OpenConnection::admit(worker, &socket, passed.peer).map_err(|cause| {
             worker.limit_reached(&socket.gateway, passed.peer, cause);

@@ -3,21 +3,30 @@
 //! ```text
 //!   socket --> QuicPort --+--> a known connection ID ----> the queue of that connection
 //!                         +--> the ID of another worker -> that worker's QuicPort
+//!                         +--> the ID of another shard --> Relay --> that shard's QuicPort
 //!                         +--> the ID of an ended one ---> a stateless reset
 //!                         '--> a first packet -----------> Retry, or the task of a new connection
 //! ```
+//! Packets pass between shards only on a sharded front: `entry` sends them, and `ports` receives them.
 //!
 //! **Invariants**
 //! - The kernel divides the clients among the sockets of an address by their number. So the sockets of all workers open and close together.
 //! - Connections share their socket, so a stopped port stays open until they have ended.
 //! - A connection stays with its worker. Its IDs name that worker, and only it sends a stateless
 //!   reset for them while the process runs.
+//! - Answers leave through the socket at which the client's last packet has arrived.
+//! - A datagram from another shard is never passed on, so there is no loop.
 
 mod admission;
 mod driver;
+mod entry;
 mod group;
 mod ids;
+mod link;
 mod migration;
+mod ports;
+mod relay;
+mod serving;
 mod tls;
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -36,22 +45,30 @@ use bytes::BytesMut;
 use foldhash::HashMap;
 use quinn_proto::{
     ConnectionEvent, ConnectionHandle, DatagramEvent, EcnCodepoint, Endpoint, EndpointEvent,
-    ServerConfig, Transmit,
+    Incoming, ServerConfig, Transmit,
 };
 use quinn_udp::{RecvMeta, UdpSocketState};
+use shard_proxy_table::ClientPolicy;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::sync::Notify;
 
 pub(crate) use self::admission::Admitted;
 pub(crate) use self::driver::Driver;
+use self::entry::Entry;
+pub(crate) use self::entry::fuzz;
 use self::group::Arrival;
 pub(crate) use self::group::SocketGroup;
 pub(crate) use self::ids::Identity;
-use self::ids::Route;
+use self::ids::{FrontKeys, PortIds, Route};
+use self::link::{Link, Peer, Received, Way};
+pub(crate) use self::ports::QuicPorts;
+pub(crate) use self::relay::Fronts;
+use self::relay::{Front, PACKET_BYTES_MAX, Purpose, Relay};
 pub(crate) use self::tls::{Chooser, Refusal, with_chooser};
 use crate::base::quic_events::QuicEvent;
-use crate::protocol::http3::{Code, SharedSession};
+use crate::downstream::hop::handshake::EntryPort;
+use crate::protocol::http3::Code;
 use crate::state::context::{Client, OpenConnection, Phase, Socket, SocketSpec, Worker};
 use crate::tenancy::shares::{MIXED_TENANT, Tenant};
 
@@ -73,8 +90,8 @@ const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 const SEGMENTS_MAX: usize = 32;
 /// Further packets of a connection that wait until its task has taken the first one, bytes.
 const EARLY_BYTES_MAX: u64 = 16 * 1024;
-/// Time between two checks whether a stopped port can close.
-const CLOSE_CHECK: Duration = Duration::from_millis(50);
+/// Time between two checks of a port that is stopped, or whose handshakes wait for other shards.
+const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// Time in which the shard does not answer packets of a closed connection. Short, because a client that has missed the close needs the stateless reset.
 const CLOSING_PERIOD: Duration = Duration::from_millis(250);
 /// With more connections in their closing period, that of the oldest ends early.
@@ -96,18 +113,26 @@ impl AsRawFd for OwnSocket {
     }
 }
 
-/// The socket of one worker, with its connections.
+/// The socket of one worker, or a mirror, with its connections.
 pub(crate) struct QuicPort {
     worker: Rc<Worker>,
     serve: Serve,
     /// The Gateway, the listener port and the phase of the shutdown that new connections get.
     socket: RefCell<Rc<Socket>>,
     group: Arc<SocketGroup>,
-    readiness: AsyncFd<OwnSocket>,
-    udp: UdpSocketState,
+    /// `None` in a mirror.
+    udp: Option<UdpSocketState>,
+    ids: Arc<PortIds>,
+    relay: Rc<Relay>,
+    /// Both are set on a sharded front.
+    front: RefCell<Option<Arc<Front>>>,
+    front_keys: Cell<Option<FrontKeys>>,
+    entry: RefCell<Entry>,
+    /// In a mirror: the ClientPolicy that the port has in the entry shards.
+    mirrored_policy: Option<Arc<ClientPolicy>>,
     endpoint: RefCell<Endpoint>,
     settings: ServerConfig,
-    connections: RefCell<HashMap<ConnectionHandle, Rc<SharedSession>>>,
+    connections: RefCell<HashMap<ConnectionHandle, Rc<Link>>>,
     /// Connections that the shard has just closed, oldest first. Their packets get no answer until that time.
     closing: RefCell<VecDeque<(Instant, ConnectionHandle)>>,
     is_stopped: Cell<bool>,
@@ -118,42 +143,52 @@ pub(crate) struct QuicPort {
 }
 
 impl QuicPort {
-    /// Serves the worker's socket of a group until the port is stopped and its connections have ended.
-    #[expect(
-        deprecated,
-        reason = "its replacement is unsafe; it is sound for a type that owns its descriptor"
-    )]
-    pub(crate) fn start(
+    fn new(
         worker: &Rc<Worker>,
-        group: Arc<SocketGroup>,
-        spec: SocketSpec,
         serve: Serve,
+        relay: &Rc<Relay>,
+        group: Arc<SocketGroup>,
+        socket: Rc<Socket>,
+        mirrored: Option<(&Arc<Front>, &EntryPort)>,
     ) -> io::Result<Rc<Self>> {
+        let front_keys = mirrored.map(|(front, port)| (front.secret, port.listener_port));
+        let ids = group.identity.ids(worker.index)?;
+        ids.set_front(front_keys);
         let tls = tls::ByServerName::new().ok_or(io::ErrorKind::Unsupported)?;
-        let mut settings = ServerConfig::new(tls, group.ids.token_key());
+        let mut settings = ServerConfig::new(tls, ids.token_key());
         settings.incoming_buffer_size(EARLY_BYTES_MAX);
-        let mut config = group.ids.endpoint_config(worker.index)?;
+        let mut config = ids.endpoint_config()?;
         // Some firewalls recognize QUIC by the bit that greasing changes.
         config
             .supported_versions(vec![VERSION])
             .grease_quic_bit(false);
-        let udp = UdpSocketState::new((&group.sockets[worker.index]).into())?;
+        let udp = match group.sockets.get(worker.index) {
+            Some(socket) => Some(UdpSocketState::new(socket.into())?),
+            None => {
+                let limited = config.max_udp_payload_size(PACKET_BYTES_MAX);
+                limited.map_err(io::Error::other)?;
+                None
+            }
+        };
         let endpoint = Endpoint::new(
             Arc::new(config),
             Some(Arc::new(settings.clone())),
-            !udp.may_fragment(),
+            udp.as_ref().is_none_or(|udp| !udp.may_fragment()),
             None,
         );
-        let port = Rc::new(Self {
+        let policy = mirrored.and_then(|(_, port)| port.policy);
+        Ok(Rc::new(Self {
             worker: Rc::clone(worker),
             serve,
-            socket: RefCell::new(Socket::new(spec)),
-            readiness: AsyncFd::with_interest(
-                OwnSocket(Arc::clone(&group), worker.index),
-                Interest::READABLE,
-            )?,
+            socket: RefCell::new(socket),
             group,
             udp,
+            ids,
+            relay: Rc::clone(relay),
+            front: RefCell::new(mirrored.map(|(front, _)| Arc::clone(front))),
+            front_keys: Cell::new(front_keys),
+            entry: RefCell::default(),
+            mirrored_policy: policy.map(|policy| Arc::new(policy.into())),
             endpoint: RefCell::new(endpoint),
             settings,
             connections: RefCell::default(),
@@ -162,9 +197,26 @@ impl QuicPort {
             is_closed: Cell::new(false),
             changed: Notify::new(),
             neutral_tenant: OnceCell::new(),
-        });
-        tokio::task::spawn_local(Rc::clone(&port).receive());
-        Ok(port)
+        }))
+    }
+
+    /// Starts the task that reads its socket.
+    #[expect(
+        deprecated,
+        reason = "its replacement is unsafe; it is sound for a type that owns its descriptor"
+    )]
+    fn start(self: &Rc<Self>) -> io::Result<()> {
+        let socket = OwnSocket(Arc::clone(&self.group), self.worker.index);
+        let readiness = AsyncFd::with_interest(socket, Interest::READABLE)?;
+        tokio::task::spawn_local(Rc::clone(self).receive(readiness));
+        Ok(())
+    }
+
+    /// The ClientPolicy for a new connection.
+    pub(crate) fn policy(&self, socket: &Socket) -> Option<Arc<ClientPolicy>> {
+        let table = socket.gateway.table.load();
+        let own = table.port_policy(socket.listener_port);
+        own.or(self.mirrored_policy.as_ref()).cloned()
     }
 
     pub(crate) fn socket(&self) -> Rc<Socket> {
@@ -178,7 +230,7 @@ impl QuicPort {
     }
 
     /// Takes new connections again, if this port still serves that group. Its earlier connections continue to drain.
-    pub(crate) fn resume(&self, group: &Arc<SocketGroup>, spec: &SocketSpec) -> bool {
+    fn resume(&self, group: &Arc<SocketGroup>, spec: &SocketSpec) -> bool {
         let is_open = Arc::ptr_eq(group, &self.group) && !self.is_closed.get();
         if is_open {
             self.socket.replace(Socket::new(spec.clone()));
@@ -191,18 +243,25 @@ impl QuicPort {
     pub(crate) fn displace(&self) {
         self.is_closed.set(true);
         self.changed.notify_one();
-        for shared in self.connections.borrow().values() {
-            shared.close(Code::NO_ERROR);
+        for link in self.connections.borrow().values() {
+            link.shared.close(Code::NO_ERROR);
         }
     }
 
-    /// Lets the connections see that their Gateway is leaving this shard.
-    pub(crate) fn sweep(&self) {
+    /// Lets the connections see that their Gateway is leaving this shard, also those that it passes on.
+    fn sweep(self: &Rc<Self>) {
+        if !self.is_closed.get() {
+            self.follow_front();
+            self.tick();
+        }
+        if self.has_timers() {
+            self.changed.notify_one();
+        }
         if self.socket.borrow().gateway.is_leaving() {
             self.connections
                 .borrow()
                 .values()
-                .for_each(|shared| shared.wake_driver());
+                .for_each(|link| link.shared.wake_driver());
         }
     }
 
@@ -215,8 +274,9 @@ impl QuicPort {
                 || is_draining && self.worker.shares.has_earlier_connections())
     }
 
-    async fn receive(self: Rc<Self>) {
+    async fn receive(self: Rc<Self>, readiness: AsyncFd<OwnSocket>) {
         while !self.is_closed.get() {
+            self.tick();
             if self.is_stopped.get()
                 && !self.admits_after_stop()
                 && self.group.connections.load(Relaxed) == 0
@@ -224,13 +284,14 @@ impl QuicPort {
                 break;
             }
             let check = async {
-                match self.is_stopped.get() {
-                    true => tokio::time::sleep(CLOSE_CHECK).await,
-                    false => self.changed.notified().await,
+                if self.is_stopped.get() || self.has_timers() {
+                    tokio::time::sleep(CHECK_EVERY).await;
+                } else {
+                    self.changed.notified().await;
                 }
             };
             // Unlike `readable`, this uses the task's budget, so a flood cannot keep the worker.
-            let readable = std::future::poll_fn(|cx| self.readiness.poll_read_ready(cx));
+            let readable = std::future::poll_fn(|cx| readiness.poll_read_ready(cx));
             let readiness = tokio::select! {
                 biased;
                 readiness = readable => match readiness {
@@ -249,6 +310,7 @@ impl QuicPort {
             }
         }
         self.is_closed.set(true);
+        self.entry.take();
     }
 
     /// The tenant whose CPU share pays for the dispatch. The backlog of a Gateway's own tenant must not hold up the packets of its guests.
@@ -267,10 +329,13 @@ impl QuicPort {
 
     /// Returns whether the socket may have more messages.
     fn receive_batch(self: &Rc<Self>) -> bool {
-        let now = Instant::now();
+        let (Some(udp), now) = (&self.udp, Instant::now()) else {
+            return false;
+        };
+        self.follow_front();
         self.end_closing_periods(now);
         for (arrival, datagram) in self.group.inboxes[self.worker.index].take() {
-            self.deliver(arrival, datagram, now);
+            self.receive_own(arrival, datagram, now);
         }
         INPUT.with_borrow_mut(|input| {
             input.resize(BATCH * MESSAGE_BYTES_MAX, 0);
@@ -278,10 +343,7 @@ impl QuicPort {
             let mut buffers: [_; BATCH] =
                 std::array::from_fn(|_| IoSliceMut::new(buffers.next().unwrap_or_default()));
             let mut messages = [RecvMeta::default(); BATCH];
-            let count = match self
-                .udp
-                .recv(self.udp_socket().into(), &mut buffers, &mut messages)
-            {
+            let count = match udp.recv(self.udp_socket().into(), &mut buffers, &mut messages) {
                 Ok(count) => count,
                 Err(error) => return error.kind() != io::ErrorKind::WouldBlock,
             };
@@ -307,8 +369,11 @@ impl QuicPort {
                 .ecn
                 .and_then(|ecn| EcnCodepoint::from_bits(ecn as u8)),
         };
-        match self.group.ids.route(self.worker.index, datagram) {
-            Route::Here | Route::Unknown => self.deliver(arrival, datagram.into(), now),
+        match self.ids.route(datagram) {
+            Route::Elsewhere(owner) if self.pass_on(owner, arrival, datagram) => {}
+            Route::Here | Route::Elsewhere(_) | Route::Unknown => {
+                self.receive_own(arrival, datagram.into(), now);
+            }
             Route::Worker(worker) if self.group.inboxes[worker].push(arrival, datagram.into()) => {
                 self.count(QuicEvent::OtherWorker);
             }
@@ -316,8 +381,15 @@ impl QuicPort {
         }
     }
 
-    /// Passes a datagram to the endpoint of this worker.
-    fn deliver(self: &Rc<Self>, arrival: Arrival, datagram: BytesMut, now: Instant) {
+    /// Passes a datagram to the endpoint of this worker. The caller must decide about a first packet.
+    fn deliver(
+        &self,
+        arrival: Arrival,
+        entry: Option<Peer>,
+        datagram: BytesMut,
+        now: Instant,
+    ) -> Option<Incoming> {
+        let way = arrival.way(entry);
         let (bytes, mut output) = (datagram.len(), Vec::new());
         let has_long_header = ids::has_long_header(&datagram);
         let event = self.endpoint.borrow_mut().handle(
@@ -328,29 +400,27 @@ impl QuicPort {
             datagram,
             &mut output,
         );
-        match event {
-            Some(DatagramEvent::ConnectionEvent(handle, event)) => {
+        match event? {
+            DatagramEvent::ConnectionEvent(handle, event) => {
                 let connections = self.connections.borrow();
-                if connections
-                    .get(&handle)
-                    .is_some_and(|shared| !shared.queue_datagram(event, bytes))
-                {
+                let link = connections.get(&handle)?;
+                if !link.queue(Received { event, bytes, way }) {
                     self.count(QuicEvent::QueueFull);
                 }
             }
-            Some(DatagramEvent::NewConnection(incoming)) => self.admit(incoming, now),
-            Some(DatagramEvent::Response(response)) => {
+            DatagramEvent::NewConnection(incoming) => return Some(incoming),
+            DatagramEvent::Response(response) => {
                 if !has_long_header {
                     self.count(QuicEvent::StatelessReset);
                 }
-                self.send(&response, &output);
+                self.send(Some(way), &response, &output);
             }
-            None => {}
         }
+        None
     }
 
-    fn add(&self, handle: ConnectionHandle, shared: Rc<SharedSession>) {
-        self.connections.borrow_mut().insert(handle, shared);
+    fn add(&self, handle: ConnectionHandle, link: Rc<Link>) {
+        self.connections.borrow_mut().insert(handle, link);
     }
 
     /// Issues or retires the IDs of a connection, or forgets it.
@@ -386,21 +456,44 @@ impl QuicPort {
     }
 
     fn segments_max(&self) -> usize {
-        self.udp.max_gso_segments().min(SEGMENTS_MAX)
+        let udp = self.udp.as_ref();
+        udp.map_or(SEGMENTS_MAX, |udp| udp.max_gso_segments().min(SEGMENTS_MAX))
     }
 
     /// Returns false if the buffer of the socket is full. Any other failure is a lost packet, which QUIC repairs.
-    fn send(&self, transmit: &Transmit, output: &[u8]) -> bool {
+    fn send(&self, way: Option<Way>, transmit: &Transmit, output: &[u8]) -> bool {
+        let datagrams = &output[..transmit.size];
+        let segment_bytes = transmit.segment_size.unwrap_or(transmit.size);
+        let to = Arrival {
+            client: transmit.destination,
+            local_ip: way.map_or(transmit.src_ip, |way| way.local_ip),
+            ecn: transmit.ecn,
+        };
+        let Some(entry) = way.and_then(|way| way.entry) else {
+            return self.send_from_socket(to, datagrams, segment_bytes);
+        };
+        let sent = self.with_envelope(entry, |envelope| {
+            self.relay
+                .send_quic(envelope, (Purpose::Reply, to), datagrams, segment_bytes)
+        });
+        if sent == Some(false) {
+            self.count(QuicEvent::SendBlocked);
+        }
+        sent != Some(false)
+    }
+
+    fn send_from_socket(&self, to: Arrival, datagrams: &[u8], segment_bytes: usize) -> bool {
+        let Some(udp) = &self.udp else { return true };
         let transmit = quinn_udp::Transmit {
-            destination: transmit.destination,
-            ecn: transmit
+            destination: to.client,
+            ecn: to
                 .ecn
                 .and_then(|ecn| quinn_udp::EcnCodepoint::from_bits(ecn as u8)),
-            contents: &output[..transmit.size],
-            segment_size: transmit.segment_size,
-            src_ip: transmit.src_ip,
+            contents: datagrams,
+            segment_size: (datagrams.len() > segment_bytes).then_some(segment_bytes),
+            src_ip: to.local_ip,
         };
-        let sent = self.udp.try_send(self.udp_socket().into(), &transmit);
+        let sent = udp.try_send(self.udp_socket().into(), &transmit);
         let is_blocked = sent.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
         if is_blocked {
             self.count(QuicEvent::SendBlocked);
@@ -413,8 +506,12 @@ impl QuicPort {
     }
 
     fn count(&self, event: QuicEvent) {
-        self.worker.stats.quic_events[event as usize].fetch_add(1, Relaxed);
+        count(&self.worker, event);
     }
+}
+
+fn count(worker: &Worker, event: QuicEvent) {
+    worker.stats.quic_events[event as usize].fetch_add(1, Relaxed);
 }
 
 /// A socket on `::` reports IPv4 clients with mapped addresses.

@@ -8,12 +8,13 @@ use api_snapshot::config::{ClientField, ProxyProtocol};
 use api_snapshot::facts::Placement;
 use api_snapshot::{Fact, FactKey};
 use api_telemetry::names;
-use h3::error::StreamError;
 use quinn::ConnectionError;
 
 use super::frames::{GET, head, open, response};
 use super::{Site, content};
-use crate::support::http3::{Client, RequestStream, http3_listener, rest, soon};
+use crate::support::http3::{
+    Client, RequestStream, http3_listener, request_until_goaway, rest, soon,
+};
 use crate::support::{HOUR, block_on, listener, until};
 
 /// More than the windows of the client and the shard hold.
@@ -25,20 +26,6 @@ pub(super) async fn begin_download(client: &Client) -> RequestStream {
     stream.finish().await.unwrap();
     soon(stream.recv_response()).await.unwrap();
     stream
-}
-
-/// Sends requests until the client has got GOAWAY. None of them may fail.
-pub(super) async fn request_until_goaway(client: &Client) {
-    let requesting = async {
-        loop {
-            match client.get("/2").await {
-                Ok(response) => assert_eq!(response.status(), 200),
-                Err(StreamError::RemoteClosing { .. }) => return,
-                Err(error) => panic!("{error}"),
-            }
-        }
-    };
-    soon(requesting).await;
 }
 
 async fn socket_closes(site: &Site) {

@@ -6,11 +6,11 @@ use std::time::Duration;
 use h3::error::StreamError;
 use quinn::ConnectionError;
 
-use super::ends::{LARGE, begin_download, request_until_goaway};
+use super::ends::{LARGE, begin_download};
 use super::frames::{GET, head, open, response};
-use super::nat::Nat;
 use super::{Site, content};
-use crate::support::http3::{Client, client_config, endpoint, rest, soon};
+use crate::support::http3::{Client, client_config, endpoint, request_until_goaway, rest, soon};
+use crate::support::nat::Nat;
 use crate::support::{block_on, until};
 
 async fn connect_behind_nat(site: &Site) -> (Nat, Client) {
@@ -91,8 +91,7 @@ fn a_restarted_shard_resets_the_connections_of_its_predecessor() {
 #[test]
 fn a_response_that_breaks_off_keeps_its_status_and_its_bytes() {
     let site = Site::new();
-    block_on(async {
-        let client = site.connect().await;
+    let requests = async |client: Client| {
         for bytes in [0, 7, 300_000] {
             let target = format!("/{bytes}/broken");
             let mut stream = client.begin("POST", &target).await.unwrap();
@@ -108,7 +107,9 @@ fn a_response_that_breaks_off_keeps_its_status_and_its_bytes() {
             assert_eq!(received, bytes);
             assert!(matches!(error, StreamError::RemoteTerminate { .. }));
         }
-    });
+    };
+    // quinn discards unread data at a reset. A task of its own reads before quinn runs again.
+    block_on(async { tokio::spawn(requests(site.connect().await)).await.unwrap() });
 }
 
 #[test]

@@ -234,8 +234,14 @@ impl Pool {
             };
             (PortKey::tcp(port), binding)
         });
-        let table = table_of(plane, &member.key, 1, entries);
-        block_on(plane.activate(plane.prepare(table, &BTreeMap::from(bindings)).unwrap()));
+        let (mut bindings, table) = (
+            BTreeMap::from(bindings),
+            table_of(plane, &member.key, 1, entries),
+        );
+        if table.http3(HTTPS).is_some() {
+            bindings.insert(PortKey::udp(HTTPS), bindings[&PortKey::tcp(HTTPS)].clone());
+        }
+        block_on(plane.activate(plane.prepare(table, &bindings).unwrap()));
     }
 
     pub(super) fn list_everywhere(&self, member: &Member, shards: &[u32]) {

@@ -125,3 +125,17 @@ pub async fn rest(stream: &mut RequestStream) -> Result<Vec<u8>, StreamError> {
     }
     Ok(body)
 }
+
+/// Sends requests until the client has got GOAWAY. None of them may fail.
+pub async fn request_until_goaway(client: &Client) {
+    let requesting = async {
+        loop {
+            match client.get("/2").await {
+                Ok(response) => assert_eq!(response.status(), 200),
+                Err(StreamError::RemoteClosing { .. }) => return,
+                Err(error) => panic!("{error}"),
+            }
+        }
+    };
+    soon(requesting).await;
+}

@@ -5,6 +5,7 @@
 pub mod access;
 pub mod http2;
 pub mod http3;
+pub mod nat;
 pub mod retry;
 pub mod streams;
 pub mod tls;

@@ -67,7 +67,7 @@ pub(super) struct Opening {
 /// The sockets of all Gateways. Changes are computed from the sockets that are open now, not from those that were open when a
 /// table was prepared: other tables may have been activated since.
 pub(super) struct Sockets {
-    pub(super) quic: Arc<Identity>,
+    quic: Arc<Identity>,
     last_id: u64,
     wanted: HashMap<GatewayKey, Wanted>,
     open: HashMap<GatewayKey, BTreeMap<SocketKey, (SocketId, SocketPurpose)>>,
@@ -346,7 +346,7 @@ fn quic_group(
     if groups.len() == groups.capacity() {
         groups.retain(|_, group| group.strong_count() > 0);
     }
-    let group = SocketGroup::new(identity, key.address, bind_all(key, workers)?)?;
+    let group = SocketGroup::new(identity, key.address, bind_all(key, workers)?);
     groups.insert(key, Arc::downgrade(&group));
     Ok(group)
 }

@@ -19,7 +19,7 @@ use crate::downstream::quic::{self, Admitted, Chooser, Driver, Refusal};
 use crate::protocol::http3::{Code, Ended, Limits, SharedSession};
 use crate::protocol::request_body::StreamBody;
 use crate::protocol::streams::{Streams, Verdict};
-use crate::state::context::{Client, Connection, OpenConnection, Phase, Protocol};
+use crate::state::context::{Client, Connection, OpenConnection, Owner, Phase, Protocol, Search};
 use crate::state::tls::TlsAction;
 use crate::tenancy::scheduler::MixedTask;
 use crate::tenancy::sli::Fault;
@@ -34,13 +34,7 @@ enum Choice {
 
 /// Serves a connection until it ends.
 pub(crate) async fn serve(open: OpenConnection, client: Client, mut admitted: Admitted) {
-    let socket = &client.socket;
-    let policy = socket
-        .gateway
-        .table
-        .load()
-        .port_policy(socket.listener_port)
-        .cloned();
+    let policy = admitted.port().policy(&client.socket);
     let counted = policy.map(|policy| {
         // The port is draining then, and the peer would be the load balancer.
         if policy.proxy_protocol.is_some() {
@@ -92,12 +86,7 @@ async fn handshake(
         section_bytes_max: config.head_bytes_max.saturating_mul(2),
         head_timeout: config.head_timeout,
     };
-    let mut driver = Driver::new(
-        Rc::clone(admitted.port()),
-        accepted,
-        limits,
-        Rc::clone(&client.state),
-    );
+    let mut driver = Driver::new(admitted, accepted, limits, Rc::clone(&client.state));
     let connecting = poll_fn(|cx| {
         quic::with_chooser(&chooser, || driver.receive())?;
         if driver.is_connected() {
@@ -130,7 +119,21 @@ fn choose(
     server_name: Option<String>,
 ) -> (Result<Arc<rustls::ServerConfig>, Refusal>, Choice) {
     let name = server_name.as_deref().unwrap_or_default();
-    let Some(Selected { member, action }) = select_listener(client, name) else {
+    let refuse = |refusal, cause| {
+        let name = server_name.as_deref().unwrap_or("none");
+        let error = Some(io::Error::other(format!("server name for HTTP/3: {name}")));
+        (
+            Err(refusal),
+            Choice::Refused(Some(ConnectionFailure { cause, error })),
+        )
+    };
+    let member = match find_member(client, name) {
+        Some(Owner::Local(member)) => Some(client.socket.for_member(&client.worker, member)),
+        // No shard has accepted it. Neither the front nor a wildcard may answer instead.
+        Some(Owner::Remote(_)) => return refuse(Refusal::Limit, ConnectionCause::NoShard),
+        None => None,
+    };
+    let Some(Selected { member, action }) = select_listener(client, member, name) else {
         return (Err(Refusal::Limit), Choice::Refused(None));
     };
     let client = member.unwrap_or_else(|| client.clone());
@@ -141,15 +144,21 @@ fn choose(
             client.state.advertises_http3.set(true);
             (Ok(config), Choice::Served(client, server_name))
         }
-        _ => {
-            let name = server_name.as_deref().unwrap_or("none");
-            let failure = ConnectionFailure {
-                cause: ConnectionCause::NoListener,
-                error: Some(io::Error::other(format!("server name for HTTP/3: {name}"))),
-            };
-            (Err(Refusal::UnknownName), Choice::Refused(Some(failure)))
-        }
+        _ => refuse(Refusal::UnknownName, ConnectionCause::NoListener),
     }
+}
+
+fn find_member(client: &Client, name: &str) -> Option<Owner> {
+    let Client { worker, socket, .. } = client;
+    if !socket.is_passed {
+        return worker.members.find(socket, name);
+    }
+    // A mirror has no settings for TLS of its own.
+    let search = Search {
+        is_tls: true,
+        ..Search::at(socket, name)
+    };
+    worker.members.search(search).ok()?
 }
 
 /// `has_hello`: the client has sent a valid ClientHello. Anything less is noise.
@@ -237,7 +246,8 @@ async fn serve_requests(
             for _ in 0..std::mem::take(&mut shared.session().early_resets) {
                 streams.reset_before_request(connection.worker.config.h2_resets_max);
             }
-            if connection.state.socket().gateway.is_leaving() && !shared.is_shutting_down() {
+            let is_leaving = connection.state.socket().gateway.is_leaving();
+            if (is_leaving || driver.must_end()) && !shared.is_shutting_down() {
                 streams.retire();
             }
         }

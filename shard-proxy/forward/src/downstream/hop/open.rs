@@ -11,7 +11,9 @@ use futures::stream::FuturesUnordered;
 use super::handshake::{Answer, EntryPort, PassedClient, PortPolicy};
 use crate::base::hop_events::HopEvent;
 use crate::protocol::tcp_socket::TcpSocket;
-use crate::state::context::{Client, Hop, HopTarget, Member, Owner, RemoteMember, SocketProtocol};
+use crate::state::context::{
+    Client, Hop, HopTarget, Member, Owner, RemoteMember, Socket, SocketProtocol,
+};
 
 /// Time after which the next shard is tried beside one that has not answered yet.
 const NEXT_AFTER: Duration = Duration::from_millis(100);
@@ -57,7 +59,7 @@ pub(crate) async fn open<E>(
     admit: impl Fn(&TenantId) -> Result<(), E>,
 ) -> Result<Opened, NoHop<E>> {
     let Client { worker, socket, .. } = client;
-    let port = entry_port(client, own_ip);
+    let port = entry_port(socket, own_ip);
     let (until, mut pause) = (Instant::now() + CATCH_UP_MAX, FIRST_PAUSE);
     loop {
         let remote = match worker.members.find(socket, host) {
@@ -93,8 +95,8 @@ pub(crate) async fn open<E>(
     }
 }
 
-fn entry_port(client: &Client, own_ip: impl FnOnce() -> Option<IpAddr>) -> EntryPort {
-    let socket = &client.socket;
+/// Describes a socket of a front for the serving shard.
+pub(crate) fn entry_port(socket: &Socket, own_ip: impl FnOnce() -> Option<IpAddr>) -> EntryPort {
     let (front, bound) = (&socket.gateway, socket.address);
     let ip = bound.ip().is_unspecified().then(own_ip).flatten();
     let table = front.table.load();

@@ -7,21 +7,16 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::{Arc, Weak};
-use std::time::Instant;
 
-use api::TenantId;
-use api_snapshot::config::Http3;
 use api_snapshot::policy_facts::GatewaySecret;
 use parking_lot::Mutex;
-use shard_proxy_table::ClientPolicy;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
 use crate::base::config::ForwardConfig;
+use crate::downstream::hop::front_without_table;
 use crate::downstream::hop::handshake::EntryPort;
 use crate::state::context::{Phase, Socket, SocketProtocol, SocketSpec, Worker};
-use crate::state::gateway::Gateway;
-use crate::tenancy::shares::FRONT_TENANT;
 
 /// The sockets that have a mirror, by their token. All workers share it, because a notice arrives
 /// at any of them.
@@ -138,13 +133,7 @@ impl Mirror {
         });
         let config = port.policy.map(|policy| {
             let mut config = ForwardConfig::clone(&worker.config);
-            config.apply(&ClientPolicy {
-                timeouts: policy.timeouts,
-                limits: policy.limits,
-                early_hints: policy.early_hints,
-                header_case: policy.header_case,
-                ..ClientPolicy::default()
-            });
+            config.apply(&policy.into());
             Arc::new(config)
         });
         Self {
@@ -159,21 +148,4 @@ impl Drop for Mirror {
     fn drop(&mut self) {
         self.following.abort();
     }
-}
-
-/// The real front is not used even if this shard has it, because it can leave while hops stay.
-fn front_without_table(worker: &Worker, port: &EntryPort) -> Arc<Gateway> {
-    let front = Gateway::new(port.front.clone(), worker.config.workers);
-    front.set_front(true);
-    let tenant = worker.shares.tenant(&TenantId::Tenant(FRONT_TENANT.into()));
-    front.tenant.store(tenant);
-    if let Some(http3_port) = port.http3_port {
-        let settings = Http3 {
-            advertised_port: None,
-            delay_secs: 0,
-        };
-        let ports = [(port.listener_port, http3_port, settings)];
-        front.alt_svc.set(&ports, Instant::now());
-    }
-    front
 }

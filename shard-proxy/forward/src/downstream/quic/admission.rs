@@ -9,13 +9,17 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use quinn_proto::{ConnectionError, ConnectionHandle, IdleTimeout, Incoming, TransportConfig};
+use quinn_proto::{
+    ConnectionError, ConnectionHandle, IdleTimeout, Incoming, MtuDiscoveryConfig, TransportConfig,
+};
 
+use super::link::{Link, Way};
+use super::relay::PACKET_BYTES_MAX;
 use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX, canonical};
 use crate::base::cause::ConnectionCause;
 use crate::base::config::ForwardConfig;
 use crate::base::quic_events::QuicEvent;
-use crate::protocol::http3::Congestion;
+use crate::protocol::http3::{Congestion, SharedSession};
 use crate::state::context::{Client, OpenConnection, Phase, Socket, TerminatedTls};
 use crate::state::gateway::Gateway;
 
@@ -28,24 +32,30 @@ pub(crate) struct Admitted {
     gateway: Arc<Gateway>,
     /// The first packet, until the task of the connection takes it.
     incoming: Option<Box<Incoming>>,
+    way: Way,
     is_unproven: bool,
     began_after_stop: bool,
+    /// Whether the port of its entry shard had stopped.
+    is_late: bool,
 }
 
 impl QuicPort {
     /// Starts the task of a new connection, or answers without any state.
-    pub(super) fn admit(self: &Rc<Self>, incoming: Incoming, now: Instant) {
+    pub(super) fn admit(
+        self: &Rc<Self>,
+        incoming: Incoming,
+        way: Way,
+        is_late: bool,
+        now: Instant,
+    ) {
         let (worker, socket) = (&self.worker, self.socket());
         let mut output = Vec::new();
-        // The table of a Gateway that has moved gets no more changes, so it must not serve new clients for longer than over TCP.
-        let is_in_shard_drain =
-            worker.phase.get() != Phase::Serving && !socket.gateway.is_removed();
-        if socket.has_reached(Phase::Closing) && !is_in_shard_drain {
+        if self.refuses_all() {
             let refusal = self.endpoint.borrow_mut().refuse(incoming, &mut output);
-            self.send(&refusal, &output);
+            self.send(Some(way), &refusal, &output);
             return;
         }
-        if self.is_stopped.get() && !self.admits_after_stop() {
+        if !self.is_admitting() {
             // The client repeats its packet, and another shard gets it when this socket has closed.
             self.count(QuicEvent::Ignored);
             return self.endpoint.borrow_mut().ignore(incoming);
@@ -55,13 +65,13 @@ impl QuicPort {
             self.count(QuicEvent::Retry);
             let mut endpoint = self.endpoint.borrow_mut();
             match endpoint.retry(incoming, &mut output) {
-                Ok(retry) => drop(self.send(&retry, &output)),
+                Ok(retry) => drop(self.send(Some(way), &retry, &output)),
                 Err(error) => endpoint.ignore(error.into_incoming()),
             }
             return;
         }
         let peer = canonical(incoming.remote_address());
-        let admitted = Admitted::new(self, incoming, is_unproven);
+        let admitted = Admitted::new(self, incoming, way, is_late);
         let counted = match socket.tenant().account.take_connection() {
             Ok(()) if worker.pressure.is_high() => Err(ConnectionCause::Memory),
             Ok(()) => OpenConnection::admit(worker, &socket, peer),
@@ -87,6 +97,18 @@ impl QuicPort {
         worker.open_connections.balance(worker);
     }
 
+    /// The table of a Gateway that has moved gets no more changes, so it must not serve new clients for longer than over TCP.
+    fn refuses_all(&self) -> bool {
+        let socket = self.socket.borrow();
+        let is_in_shard_drain =
+            self.worker.phase.get() != Phase::Serving && !socket.gateway.is_removed();
+        socket.has_reached(Phase::Closing) && !is_in_shard_drain
+    }
+
+    pub(super) fn is_admitting(&self) -> bool {
+        !self.refuses_all() && (!self.is_stopped.get() || self.admits_after_stop())
+    }
+
     /// Whether a forged packet could use something up. On a shared Gateway or address, the tenant is not known yet.
     fn needs_proof(&self, socket: &Socket) -> bool {
         let gateway = &socket.gateway;
@@ -102,12 +124,14 @@ impl QuicPort {
 }
 
 impl Admitted {
-    fn new(port: &Rc<QuicPort>, incoming: Incoming, is_unproven: bool) -> Self {
+    fn new(port: &Rc<QuicPort>, incoming: Incoming, way: Way, is_late: bool) -> Self {
         let admitted = Self {
             port: Rc::clone(port),
             gateway: Arc::clone(&port.socket().gateway),
+            is_unproven: !incoming.remote_address_validated(),
             incoming: Some(Box::new(incoming)),
-            is_unproven,
+            way,
+            is_late,
             began_after_stop: port.is_stopped.get(),
         };
         for counter in admitted.counters() {
@@ -129,6 +153,10 @@ impl Admitted {
         &self.port
     }
 
+    pub(super) fn link(&self, shared: &Rc<SharedSession>) -> Rc<Link> {
+        Link::new(Rc::clone(shared), self.way, self.is_late)
+    }
+
     /// Begins the handshake. Call it once, within [`super::with_chooser`].
     ///
     /// # Errors
@@ -141,7 +169,13 @@ impl Admitted {
         let incoming = self.incoming.take_if(|_| !self.port.is_closed.get());
         let incoming = incoming.ok_or(ConnectionError::LocallyClosed)?;
         let mut settings = self.port.settings.clone();
-        settings.transport_config(Arc::new(transport(config)));
+        let mut transport = transport(config);
+        if self.way.entry.is_some() {
+            let mut discovery = MtuDiscoveryConfig::default();
+            discovery.upper_bound(PACKET_BYTES_MAX);
+            transport.mtu_discovery_config(Some(discovery));
+        }
+        settings.transport_config(Arc::new(transport));
         let mut output = Vec::new();
         let mut endpoint = self.port.endpoint.borrow_mut();
         let accepted = endpoint.accept(
@@ -152,7 +186,7 @@ impl Admitted {
         );
         accepted.map_err(|error| {
             if let Some(response) = error.response {
-                self.port.send(&response, &output);
+                self.port.send(Some(self.way), &response, &output);
             }
             error.cause
         })
@@ -176,7 +210,7 @@ impl Drop for Admitted {
                 .endpoint
                 .borrow_mut()
                 .refuse(*incoming, &mut output);
-            self.port.send(&refusal, &output);
+            self.port.send(Some(self.way), &refusal, &output);
         }
         for counter in self.counters() {
             counter.fetch_sub(1, Relaxed);

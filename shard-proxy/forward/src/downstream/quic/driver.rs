@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use quinn_proto::{ConnectionHandle, Transmit};
 use tokio::time::Sleep;
 
+use super::admission::Admitted;
 use super::ids::ID_BYTES;
+use super::link::{Link, Received};
 use super::migration::Migration;
 use super::{QuicPort, RECEIVE_WINDOW_BYTES, STREAM_WINDOW_BYTES, UNI_STREAMS_MAX, canonical};
 use crate::base::quic_events::QuicEvent;
@@ -41,6 +43,7 @@ thread_local! {
 /// Dropping it closes the connection. If the client misses that, a later packet gets a stateless reset.
 pub(crate) struct Driver {
     shared: Rc<SharedSession>,
+    link: Rc<Link>,
     port: Rc<QuicPort>,
     /// `None` when the port has forgotten the connection.
     handle: Option<ConnectionHandle>,
@@ -60,16 +63,18 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub(crate) fn new(
-        port: Rc<QuicPort>,
+        admitted: &Admitted,
         (handle, quic): (ConnectionHandle, quinn_proto::Connection),
         limits: Limits,
         state: Rc<ConnectionState>,
     ) -> Self {
         let migration = Migration::new(&quic);
         let (shared, now) = (SharedSession::new(quic, limits), Instant::now());
-        port.add(handle, Rc::clone(&shared));
+        let (port, link) = (Rc::clone(admitted.port()), admitted.link(&shared));
+        port.add(handle, Rc::clone(&link));
         Self {
             shared,
+            link,
             port,
             handle: Some(handle),
             migration,
@@ -92,6 +97,11 @@ impl Driver {
         self.shared.session().is_connected
     }
 
+    /// Whether the entry shard through which the client comes drains.
+    pub(crate) fn must_end(&self) -> bool {
+        self.link.must_end.get()
+    }
+
     /// The client. `None` while it has not proven its new IP address; the task is woken after that.
     pub(crate) fn proven_peer(&self) -> Option<SocketAddr> {
         self.migration.proven().map(canonical)
@@ -104,11 +114,11 @@ impl Driver {
     pub(crate) fn receive(&mut self) -> Result<(), Ended> {
         self.shared.driver_waker.take();
         let (session, now) = (&mut *self.shared.session(), Instant::now());
-        let mut datagrams = self.shared.datagrams.borrow_mut();
+        let mut datagrams = self.link.datagrams.borrow_mut();
         let count = datagrams.len().min(RECEIVES_MAX);
         let (mut stream_frames, mut data_bytes) = (session.quic.stats().frame_rx.stream, 0);
-        for (datagram, bytes) in datagrams.drain(..count) {
-            session.quic.handle_event(datagram);
+        for Received { event, bytes, way } in datagrams.drain(..count) {
+            self.link.receive(&mut session.quic, event, way);
             let before =
                 std::mem::replace(&mut stream_frames, session.quic.stats().frame_rx.stream);
             if stream_frames > before {
@@ -180,7 +190,7 @@ impl Driver {
             .min()
             .is_some_and(|at| self.wake_at(cx, at, now));
         // A datagram can also have come during a round of several turns, in which nothing wakes the driver.
-        let has_input = !shared.datagrams.borrow().is_empty() || session.has_deferred_reads();
+        let has_input = !self.link.datagrams.borrow().is_empty() || session.has_deferred_reads();
         if has_more || has_input || is_due || session.ended.is_some() {
             cx.waker().wake_by_ref();
         }
@@ -201,8 +211,11 @@ impl Driver {
 
     /// Returns true if it has reached [`SENDS_MAX`], so that quinn can have more.
     fn send_datagrams(&mut self, session: &mut Session, now: Instant) -> bool {
-        self.blocked
-            .take_if(|blocked| self.port.send(&blocked.0, &blocked.1));
+        let (port, link) = (&self.port, &self.link);
+        let send = |transmit: &Transmit, output: &[u8]| {
+            port.send(link.way_to(transmit.destination), transmit, output)
+        };
+        self.blocked.take_if(|blocked| send(&blocked.0, &blocked.1));
         OUTPUT.with_borrow_mut(|output| {
             for _ in 0..SENDS_MAX {
                 if self.blocked.is_some() {
@@ -216,7 +229,7 @@ impl Driver {
                 let Some(transmit) = polled else {
                     return false;
                 };
-                if !self.port.send(&transmit, output) {
+                if !send(&transmit, output) {
                     self.blocked = Some(Box::new((transmit, output.clone())));
                 }
             }
@@ -235,11 +248,11 @@ impl Driver {
             .unacknowledged_bytes
             .min(unacknowledged_max as usize);
         let queued: usize = self
-            .shared
+            .link
             .datagrams
             .borrow()
             .iter()
-            .map(|(_, bytes)| bytes)
+            .map(|received| received.bytes)
             .sum();
         let bytes = match session.ended {
             None => {

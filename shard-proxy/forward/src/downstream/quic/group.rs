@@ -1,6 +1,5 @@
 //! The sockets of all workers at one address, and the datagrams that they pass to each other.
 
-use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -10,10 +9,11 @@ use parking_lot::Mutex;
 use quinn_proto::EcnCodepoint;
 use tokio::sync::Notify;
 
-use super::ids::{Identity, PortIds};
+use super::ids::{Identity, PortIdentity};
+use super::link::{Peer, Way};
 
 /// The kernel's buffers of a socket, as far as its limits permit. They grow only with traffic.
-const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
+pub(super) const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// Datagrams that wait for another worker. Further ones are dropped, so their sender slows down.
 const INBOX_MAX: usize = 512;
 
@@ -25,11 +25,12 @@ pub(super) struct Arrival {
     pub(super) ecn: Option<EcnCodepoint>,
 }
 
-/// The kernel divides the clients among the sockets by their address and port.
+/// The kernel divides the clients among the sockets by their address and port. The group of a
+/// mirror has no sockets.
 pub(crate) struct SocketGroup {
     pub(super) sockets: Vec<UdpSocket>,
     pub(super) inboxes: Vec<Inbox>,
-    pub(super) ids: Arc<PortIds>,
+    pub(super) identity: PortIdentity,
     pub(super) connections: AtomicUsize,
     pub(super) connections_before_stop: AtomicUsize,
 }
@@ -41,23 +42,33 @@ pub(super) struct Inbox {
     pub(super) filled: Notify,
 }
 
+impl Arrival {
+    pub(super) fn way(self, entry: Option<Peer>) -> Way {
+        Way {
+            client: self.client,
+            local_ip: self.local_ip,
+            entry,
+        }
+    }
+}
+
 impl SocketGroup {
     pub(crate) fn new(
         identity: &Arc<Identity>,
         address: SocketAddr,
         sockets: Vec<socket2::Socket>,
-    ) -> io::Result<Arc<Self>> {
+    ) -> Arc<Self> {
         for socket in &sockets {
             let _ = socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES);
             let _ = socket.set_send_buffer_size(SOCKET_BUFFER_BYTES);
         }
-        Ok(Arc::new(Self {
+        Arc::new(Self {
             inboxes: sockets.iter().map(|_| Inbox::default()).collect(),
             sockets: sockets.into_iter().map(UdpSocket::from).collect(),
-            ids: PortIds::new(identity, address)?,
+            identity: PortIdentity::new(identity, address),
             connections: AtomicUsize::new(0),
             connections_before_stop: AtomicUsize::new(0),
-        }))
+        })
     }
 }
 

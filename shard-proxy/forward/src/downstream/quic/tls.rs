@@ -21,7 +21,7 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::server::{Acceptor, ResolvesServerCertUsingSni};
 
 /// The size of a TLS record. A ClientHello with post-quantum keys has about 2 KiB.
-const HELLO_BYTES_MAX: usize = 16 * 1024;
+pub(super) const HELLO_BYTES_MAX: usize = 16 * 1024;
 /// The type and the version of a TLS record with a handshake message.
 const RECORD_START: [u8; 3] = [22, 3, 1];
 /// A transport parameter without a value (RFC 9000 section 18.2).
@@ -204,7 +204,7 @@ impl Session for DeferredSession {
 }
 
 /// rustls reads the name, so the listener and the certificate are chosen for the same one. QUIC has no records, so the message gets one here.
-fn server_name(hello: &[u8]) -> Result<Option<String>, TransportError> {
+pub(super) fn server_name(hello: &[u8]) -> Result<Option<String>, TransportError> {
     let record = [
         &RECORD_START[..],
         &(hello.len() as u16).to_be_bytes(),

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use quinn_proto::{ConnectionError, ConnectionEvent, Dir, Event, StreamEvent, StreamId};
+use quinn_proto::{ConnectionError, Dir, Event, StreamEvent, StreamId};
 
 pub(crate) use self::body::ReceivedBody;
 use self::broken::Broken;
@@ -25,8 +25,6 @@ use super::frame::{self, Code};
 use super::uni_stream::{self, SeenTypes, UniReader};
 use crate::protocol::http2::Request;
 
-/// Datagrams that wait for the task of their connection. Further ones are dropped, so their sender slows down.
-const DATAGRAMS_MAX: usize = 1024;
 /// SETTINGS_MAX_FIELD_SECTION_SIZE.
 const FIELD_SECTION_SIZE: u64 = 6;
 
@@ -51,8 +49,6 @@ pub(crate) enum Ended {
 /// An HTTP/3 connection, which its port, its driver and its requests share.
 pub(crate) struct SharedSession {
     session: RefCell<Session>,
-    /// With their sizes.
-    pub(crate) datagrams: RefCell<VecDeque<(ConnectionEvent, usize)>>,
     /// Set while the driver waits.
     pub(crate) driver_waker: Cell<Option<Waker>>,
 }
@@ -148,20 +144,8 @@ impl SharedSession {
                 has_delivered: false,
                 has_uni_frames: false,
             }),
-            datagrams: RefCell::default(),
             driver_waker: Cell::default(),
         })
-    }
-
-    /// Passes a datagram to the driver. Returns whether there was room.
-    pub(crate) fn queue_datagram(&self, datagram: ConnectionEvent, bytes: usize) -> bool {
-        let mut datagrams = self.datagrams.borrow_mut();
-        let has_room = datagrams.len() < DATAGRAMS_MAX;
-        if has_room {
-            datagrams.push_back((datagram, bytes));
-        }
-        self.wake_driver();
-        has_room
     }
 
     pub(crate) fn wake_driver(&self) {

@@ -49,7 +49,7 @@ struct Peer {
 }
 
 impl Limits {
-    /// Starts the thread, which ends with `self`. Returns the address for the other shards. Without one, each shard applies the whole limit.
+    /// Starts the thread, which ends with `self`. Returns its socket for the other shards. Without one, each shard applies the whole limit.
     ///
     /// # Errors
     /// If the thread cannot be created.
@@ -58,14 +58,14 @@ impl Limits {
         own: ShardId,
         address: SocketAddr,
         refreshes: Arc<Refreshes>,
-    ) -> io::Result<Option<SocketAddr>> {
+    ) -> io::Result<Option<UdpSocket>> {
         let socket = bind(address).inspect_err(|error| {
             tracing::warn!(%address, %error, "no socket for the counts of rate limits; this shard applies each limit alone");
         });
         let bound = socket
             .as_ref()
             .ok()
-            .and_then(|socket| socket.local_addr().ok());
+            .and_then(|socket| socket.try_clone().ok());
         let exchange = Exchange {
             own,
             socket: socket.ok(),

@@ -8,9 +8,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::net::UdpSocket;
 use tokio::sync::watch;
 
-pub(super) struct Nat {
+pub struct Nat {
     /// Where the client sends its packets.
-    pub(super) address: SocketAddr,
+    pub address: SocketAddr,
     mapping: watch::Sender<Mapping>,
     /// Datagrams from the shard that did not reach the client.
     dropped: Arc<AtomicUsize>,
@@ -24,7 +24,7 @@ struct Mapping {
 }
 
 impl Nat {
-    pub(super) async fn to(server: SocketAddr) -> Self {
+    pub async fn to(server: SocketAddr) -> Self {
         let inner = bind("127.0.0.1").await;
         let (mapping, mut changes) = watch::channel(Mapping {
             outer: bind("127.0.0.1").await,
@@ -62,17 +62,22 @@ impl Nat {
     }
 
     /// Gives the client a new port at a loopback address.
-    pub(super) async fn rebind(&self, ip: &str) {
+    pub async fn rebind(&self, ip: &str) {
         let outer = bind(ip).await;
         self.mapping.send_modify(|mapping| mapping.outer = outer);
     }
 
-    pub(super) fn pass_answers(&self, passes: bool) {
+    /// Sends the client to another shard, as a load balancer does after a change.
+    pub fn redirect(&self, server: SocketAddr) {
+        self.mapping.send_modify(|mapping| mapping.server = server);
+    }
+
+    pub fn pass_answers(&self, passes: bool) {
         self.mapping
             .send_modify(|mapping| mapping.passes_answers = passes);
     }
 
-    pub(super) fn dropped(&self) -> usize {
+    pub fn dropped(&self) -> usize {
         self.dropped.load(Relaxed)
     }
 }
