@@ -16,6 +16,10 @@ pub struct ShardedFront {
     /// Authenticates what the shards of the front pass on to each other.
     #[n(0)]
     pub secret: GatewaySecret,
+    /// Shards that the directory omits, because they stop or have lost contact; in ascending order.
+    #[cbor(n(1), skip_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub out_of_service: Vec<ShardId>,
 }
 
 /// Where a member of a sharded front is served.
@@ -24,7 +28,8 @@ pub struct MemberLocation {
     /// The tenant of the member, for which its connections count in a shard that passes them on.
     #[n(0)]
     pub tenant: TenantId,
-    /// The shards that receive its new connections, in ascending order.
+    /// The shards that receive its new connections, in ascending order. Those that are out of
+    /// service are omitted, unless they are more than half.
     #[n(1)]
     pub shards: Vec<ShardId>,
 }

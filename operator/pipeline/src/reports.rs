@@ -101,6 +101,8 @@ impl Pipeline {
                     }
                 }
             }
+            // The next plan of the pool commits them.
+            RolloutReport::OutOfService(shards) => self.planner.set_out_of_service(shards),
             // `Propagated` names the missing shards.
             RolloutReport::Fenced { .. } => {}
         }

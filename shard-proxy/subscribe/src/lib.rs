@@ -66,6 +66,13 @@ pub trait Plane: Send + Sync + 'static {
     fn change_authorities(&self, changes: Vec<(TrustBundleKey, Option<TrustBundle>)>);
     /// Sets or removes a fact that only policies or stages use.
     fn set_policy_fact(&self, key: &FactKey, fact: Option<Fact>);
+    /// Sets and removes members and names of sharded fronts. Requests should see all changes at
+    /// once, so that no wildcard gets a name that passes from one member to another.
+    fn change_directories(&self, changes: impl Iterator<Item = (FactKey, Option<Fact>)>) {
+        for (key, fact) in changes {
+            self.set_policy_fact(&key, fact);
+        }
+    }
     /// Reports the time that building a table took.
     fn table_built(&self, _took: std::time::Duration) {}
     /// Binds the sockets of a table.

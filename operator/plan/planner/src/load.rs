@@ -138,6 +138,7 @@ impl Planner {
         }
         let mut plan = Plan::default();
         self.put_tenants_with(committed, &demands, &mut plan);
+        self.put_out_of_service(committed, &mut plan);
         self.release_sharded_fronts(committed, &mut plan);
         self.put_peers(committed, reports, &mut plan);
         let (versions, allocator) = (&self.versions, &self.allocator);

@@ -56,6 +56,8 @@ pub struct Planner {
     pub(crate) shard_zones: ShardZones,
     /// The fronts that have a [`FactKey::ShardedFront`], or must get one.
     pub(crate) sharded_fronts: BTreeSet<GatewayKey>,
+    /// See [`Planner::set_out_of_service`]. `None` until the rollout of this leader has reported them.
+    pub(crate) out_of_service: Option<BTreeSet<api::ShardId>>,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
     /// It has the type of a secret, so that `Debug` hides it.
@@ -91,6 +93,7 @@ impl Planner {
             moves: Moves::new(moves),
             port_releases: PortReleases::new(),
             sharded_fronts: BTreeSet::new(),
+            out_of_service: None,
             adopted: BTreeSet::new(),
             secret_seed: None,
             has_services,

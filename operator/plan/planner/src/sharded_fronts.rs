@@ -93,7 +93,7 @@ impl Planner {
         }
     }
 
-    /// Plans the missing facts of sharded fronts. A committed one never changes. Cost: O(fronts).
+    /// Plans the missing facts of sharded fronts. A committed secret never changes. Cost: O(fronts).
     pub(crate) fn put_sharded_fronts(&mut self, committed: &RoutingSnapshot, plan: &mut Plan) {
         let fronts = self.allocator.fronts();
         let sharded = fronts.filter(|front| self.allocator.is_sharded(front));
@@ -110,8 +110,31 @@ impl Planner {
                 plan.put(
                     committed,
                     &key,
-                    &Fact::ShardedFront(ShardedFront { secret }),
+                    &Fact::ShardedFront(ShardedFront {
+                        secret,
+                        out_of_service: Vec::new(),
+                    }),
                 );
+            }
+        }
+    }
+
+    /// Sets the shards to which sharded fronts must not pass connections on.
+    pub fn set_out_of_service(&mut self, shards: BTreeSet<ShardId>) {
+        self.out_of_service = Some(shards);
+    }
+
+    /// Plans the shards that the directory of each front omits. Cost: O(fronts).
+    pub(crate) fn put_out_of_service(&self, committed: &RoutingSnapshot, plan: &mut Plan) {
+        let Some(shards) = &self.out_of_service else {
+            return;
+        };
+        for front in &self.sharded_fronts {
+            let key = FactKey::ShardedFront(front.clone());
+            if let Some(Fact::ShardedFront(mut fact)) = committed_fact(committed, &key) {
+                let pool = self.allocator.pool_of(front).unwrap_or_default();
+                fact.out_of_service = shards.range(pool.range()).copied().collect();
+                plan.put(committed, &key, &Fact::ShardedFront(fact));
             }
         }
     }
@@ -152,6 +175,7 @@ impl Planner {
     /// Takes over the sharded fronts. Call it after the allocator and the pools are restored.
     pub(crate) fn restore_sharded_fronts(&mut self, committed: &RoutingSnapshot) {
         self.sharded_fronts = committed.sharded_fronts().collect();
+        self.out_of_service = None;
         // This layout stays while the ShardPool is unknown.
         for front in &self.sharded_fronts {
             if let Some(number) = self.allocator.pool_of(front) {

@@ -17,9 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, ListenerOwner, ShardId};
 use api_snapshot::config::GatewayEntry;
-use api_snapshot::directory::MemberLocation;
+use api_snapshot::directory::{MemberLocation, ShardedFront};
 use api_snapshot::{
-    Applied, EntrySet, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode, encode,
+    Applied, EntrySet, Fact, FactKey, GatewayEntryKey, Op, RoutingSnapshot, decode, encode,
 };
 
 use crate::event::{DirectoryUpdate, GatewayShards, MemberUpdate, all_placements, placements};
@@ -111,23 +111,33 @@ impl Directories {
         });
     }
 
-    /// Begins or ends the directory of a front, if the fact is its `ShardedFront`.
+    /// Begins, changes or ends the directory of a front, if the fact is its `ShardedFront`.
     fn switch(&mut self, key: &[u8], value: Option<&[u8]>, update: &mut DirectoryUpdate) {
         let Ok(FactKey::ShardedFront(front)) = decode("fact key", key) else {
             return;
         };
-        if value.is_none() {
+        let Some(fact) = value.and_then(decode_front) else {
             self.listings.remove(&front);
             update.members.retain(|_, member| member.front != front);
             update.ended.push(front);
             return;
-        }
+        };
         if let Some(listing) = self.listings.get_mut(&front) {
-            listing.set(key.to_vec(), value.map(<[u8]>::to_vec));
+            // Cost: O(members). It happens only when a shard goes out of service or returns.
+            listing.set_front(fact);
+            for member in self.entries.members_of(&front) {
+                list(
+                    listing,
+                    &self.entries,
+                    member,
+                    &self.entries.standing(member),
+                    [],
+                );
+            }
             return;
         }
         let mut listing = Listing::new(front.clone());
-        listing.set(key.to_vec(), value.map(<[u8]>::to_vec));
+        listing.set_front(fact);
         for member in self.entries.members_of(&front) {
             let (standing, owners) = (self.entries.standing(member), self.entries.owners(member));
             list(&mut listing, &self.entries, member, &standing, owners);
@@ -237,7 +247,7 @@ fn list(
 ) -> bool {
     let location = standing.tenant.clone().map(|tenant| MemberLocation {
         tenant,
-        shards: standing.shards.endpoints.clone(),
+        shards: listing.in_service(&standing.shards.endpoints),
     });
     listing.set_location(member, location);
     let mut has_new_names = false;
@@ -259,12 +269,22 @@ pub(crate) fn listed_members(
             return None;
         };
         let front = spec.sharing?.front()?.clone();
-        is_sharded(snapshot, &front).then_some((gateway, front))
+        sharded_front(snapshot, &front).map(|_| (gateway, front))
     })
 }
 
-/// Whether a Gateway is a sharded front.
-pub(crate) fn is_sharded(snapshot: &RoutingSnapshot, front: &GatewayKey) -> bool {
+/// The fact of a Gateway, if it is a sharded front.
+pub(crate) fn sharded_front(
+    snapshot: &RoutingSnapshot,
+    front: &GatewayKey,
+) -> Option<ShardedFront> {
     let key = encode(&FactKey::ShardedFront(front.clone()));
-    snapshot.facts().value(&key).is_some()
+    decode_front(snapshot.facts().value(&key)?)
+}
+
+fn decode_front(fact: &[u8]) -> Option<ShardedFront> {
+    match decode("fact", fact) {
+        Ok(Fact::ShardedFront(front)) => Some(front),
+        Ok(_) | Err(_) => None,
+    }
 }

@@ -1,6 +1,6 @@
 //! Data that the parts of this crate exchange: applied entries, events of shards, reports of the rollout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -124,6 +124,8 @@ pub enum RolloutReport {
     },
     /// The shards that can get a Gateway's traffic. Reported at each change.
     Endpoints(GatewayKey, Confirmations),
+    /// The shards to which sharded fronts must not pass connections on. Reported at each change.
+    OutOfService(BTreeSet<ShardId>),
     /// The rollout of a Gateway continues without a shard that does not answer.
     Fenced {
         /// The shard.

@@ -12,7 +12,7 @@ use api_snapshot::{Activation, Applied, RoutingSnapshot};
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
-use crate::directory::{is_sharded, listed_members};
+use crate::directory::{listed_members, sharded_front};
 use crate::event::{
     AppliedEvent, DirectoryUpdate, Event, RolloutReport, all_placements, placements,
 };
@@ -80,7 +80,8 @@ impl Leader {
             self.rollout.restored_member(member, &front, self.restored);
         }
         for (gateway, chain) in snapshot.gateways() {
-            if is_sharded(&snapshot, gateway) {
+            if let Some(fact) = sharded_front(&snapshot, gateway) {
+                self.rollout.restored_out_of_service(&fact.out_of_service);
                 self.rollout.restored_front(gateway, self.restored);
             }
             self.rollout.restored(gateway, chain.active(), now);
@@ -215,7 +216,8 @@ impl Leader {
                 Vec::new()
             }
             Event::Refused(refusal) => self.rollout.refused(refusal, now),
-            Event::Load(shard, _) => {
+            Event::Load(shard, load) => {
+                self.rollout.set_stopping(shard, load.usage.is_stopping);
                 self.rollout.heard(shard, now);
                 Vec::new()
             }
@@ -303,6 +305,9 @@ impl Leader {
             }
             RolloutReport::Fenced { shard, gateway } => {
                 tracing::warn!(%shard, %gateway, "shard does not answer; the rollout continues without it");
+            }
+            RolloutReport::OutOfService(shards) => {
+                tracing::info!(?shards, "sharded addresses avoid these shards");
             }
             RolloutReport::Waiting { .. }
             | RolloutReport::Moving { .. }

@@ -216,6 +216,7 @@ impl<K: Ord + Clone> RolloutProgress<K> {
             }
             RolloutReport::Moving { .. }
             | RolloutReport::Endpoints(..)
+            | RolloutReport::OutOfService(_)
             | RolloutReport::Fenced { .. } => {}
         }
         update

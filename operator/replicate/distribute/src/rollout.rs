@@ -32,6 +32,7 @@
 mod directory;
 mod endpoints;
 mod fence;
+mod out_of_service;
 mod progress;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -75,6 +76,7 @@ pub struct Rollout {
     fenced: BTreeSet<ShardId>,
     endpoints: endpoints::Endpoints,
     directories: directory::Directories,
+    out_of_service: out_of_service::OutOfService,
 }
 
 impl Rollout {
@@ -91,6 +93,7 @@ impl Rollout {
             fenced: BTreeSet::new(),
             endpoints: endpoints::Endpoints::default(),
             directories: directory::Directories::default(),
+            out_of_service: out_of_service::OutOfService::default(),
         }
     }
 
@@ -337,6 +340,7 @@ impl Rollout {
             }
         }
         effects.extend(self.check_directories(now));
+        effects.extend(self.report_out_of_service().map(Effect::Report));
         effects
     }
 

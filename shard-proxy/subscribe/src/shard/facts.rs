@@ -37,7 +37,7 @@ impl<P: Plane> Shard<P> {
             }
             Some(_) => {}
         }
-        let (mut batch, mut removed) = (Batch::default(), Vec::new());
+        let (mut batch, mut listed, mut removed) = (Batch::default(), Vec::new(), Vec::new());
         for op in &facts.ops {
             api_progress::beat();
             let new = op.value.as_ref().map(|value| SetHash::of(&op.key, value));
@@ -52,6 +52,11 @@ impl<P: Plane> Shard<P> {
             if old == new {
                 continue;
             }
+            // They are decoded one by one later, because a whole directory would need much memory.
+            if new.is_some() && decode("fact key", &op.key).is_ok_and(|key| is_listed(&key)) {
+                listed.push(op);
+                continue;
+            }
             match decode_fact(op) {
                 Some((key, None)) => removed.push(key),
                 Some((key, fact)) => {
@@ -61,6 +66,11 @@ impl<P: Plane> Shard<P> {
                 None => {}
             }
         }
+        let listed = listed.into_iter().filter_map(decode_fact);
+        self.plane.change_directories(listed.inspect(|(key, _)| {
+            api_progress::beat();
+            self.retained.cancel(key);
+        }));
         // After the new directory, and before their certificates are removed.
         self.drop_moved_members(outcome).await;
         if self.plane.draining_since().is_some() {
@@ -70,9 +80,7 @@ impl<P: Plane> Shard<P> {
             };
             removed = self.retained.keep(removed, is_served, Instant::now());
         }
-        for key in removed {
-            self.set_fact(key, None, &mut batch);
-        }
+        self.remove(removed, &mut batch);
         self.facts_revision = facts.revision;
         self.change_credentials(&mut batch);
         // Even if the hash is wrong, the sockets must match the current bindings.
@@ -110,10 +118,16 @@ impl<P: Plane> Shard<P> {
     /// Removes retained facts from the data plane.
     pub(super) fn remove_facts(&mut self, keys: Vec<FactKey>) {
         let mut batch = Batch::default();
-        for key in keys {
-            self.set_fact(key, None, &mut batch);
-        }
+        self.remove(keys, &mut batch);
         self.change_credentials(&mut batch);
+    }
+
+    fn remove(&mut self, mut keys: Vec<FactKey>, batch: &mut Batch) {
+        let listed = keys.extract_if(.., |key| is_listed(key));
+        self.plane.change_directories(listed.map(|key| (key, None)));
+        for key in keys {
+            self.set_fact(key, None, batch);
+        }
     }
 
     fn change_credentials(&self, batch: &mut Batch) {
@@ -181,9 +195,7 @@ impl<P: Plane> Shard<P> {
                 | FactKey::Placement(_)
                 | FactKey::Stage(_)
                 | FactKey::Peers
-                | FactKey::ShardedFront(_)
-                | FactKey::Member { .. }
-                | FactKey::MemberNames { .. }),
+                | FactKey::ShardedFront(_)),
                 fact,
             ) => {
                 self.plane.set_policy_fact(&key, fact);
@@ -234,6 +246,11 @@ impl<P: Plane> Shard<P> {
             self.plane.activate(bound).await;
         }
     }
+}
+
+/// Whether a fact is the location or the names of a member.
+fn is_listed(key: &FactKey) -> bool {
+    matches!(key, FactKey::Member { .. } | FactKey::MemberNames { .. })
 }
 
 /// The key and the new value of an operation. `None`, with a log line, if either cannot be decoded.

@@ -368,3 +368,25 @@ fn the_status_of_a_tenant_says_where_its_tier_has_no_effect() {
         assert_eq!(text.contains("it is not sharded"), !is_sharded, "{text}");
     }
 }
+
+#[test]
+fn the_shards_that_are_out_of_service_are_committed_and_survive_a_new_leader() {
+    let mut site = Site::new(&pool(true), Level::SHARDED_FRONTS);
+    site.run(2);
+    let fact = |site: &Site| match site.front_fact() {
+        Some(Fact::ShardedFront(fact)) => (fact.secret, fact.out_of_service),
+        other => panic!("{other:?}"),
+    };
+    let (secret, _) = fact(&site);
+    let of_other_pool = PoolNumber(1).shards(1);
+    let shards = of_other_pool.chain([ShardId(2)]).collect();
+    site.world.planner.set_out_of_service(shards);
+    site.run(1);
+    assert_eq!(fact(&site), (secret, vec![ShardId(2)]));
+    site.restart(&pool(true), Level::SHARDED_FRONTS);
+    site.run(1);
+    assert_eq!(fact(&site), (secret, vec![ShardId(2)]));
+    site.world.planner.set_out_of_service(BTreeSet::new());
+    site.run(1);
+    assert_eq!(fact(&site), (secret, Vec::new()));
+}

@@ -8,8 +8,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{GatewayKey, ListenerOwner};
-use api_snapshot::directory::{MemberLocation, SharedName};
+use api::{GatewayKey, ListenerOwner, ShardId};
+use api_snapshot::directory::{MemberLocation, ShardedFront, SharedName};
 use api_snapshot::{EntrySet, Fact, FactKey, Op, encode};
 
 use super::entries::{Claims, Owner};
@@ -18,6 +18,7 @@ use super::entries::{Claims, Owner};
 #[derive(Debug)]
 pub(super) struct Listing {
     front: GatewayKey,
+    out_of_service: Vec<ShardId>,
     /// Streams share it; a copy costs O(1).
     facts: EntrySet,
     claims: BTreeMap<Owner, Claims>,
@@ -33,6 +34,7 @@ impl Listing {
     pub(super) fn new(front: GatewayKey) -> Self {
         Self {
             front,
+            out_of_service: Vec::new(),
             facts: EntrySet::default(),
             claims: BTreeMap::new(),
             claimants: BTreeMap::new(),
@@ -46,8 +48,26 @@ impl Listing {
         &self.facts
     }
 
+    /// Writes the front's own fact. The caller must write all locations next.
+    pub(super) fn set_front(&mut self, fact: ShardedFront) {
+        self.out_of_service.clone_from(&fact.out_of_service);
+        let key = FactKey::ShardedFront(self.front.clone());
+        self.set(encode(&key), Some(encode(&Fact::ShardedFront(fact))));
+    }
+
+    /// Those of a member's shards that get its connections. As in EndpointSlices, at least half of
+    /// them stay: they could be healthy, and the rest could not take their load.
+    pub(super) fn in_service(&self, shards: &[ShardId]) -> Vec<ShardId> {
+        let mut remaining = shards.to_vec();
+        remaining.retain(|shard| !self.out_of_service.contains(shard));
+        if remaining.len() * 2 < shards.len() {
+            return shards.to_vec();
+        }
+        remaining
+    }
+
     /// Writes or removes an encoded fact.
-    pub(super) fn set(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
+    fn set(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         if self.facts.value(&key) != value.as_deref() {
             self.facts.set(&key, value.as_deref());
             self.changed.insert(key);

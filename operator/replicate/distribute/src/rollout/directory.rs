@@ -64,6 +64,11 @@ struct Member {
 }
 
 impl Directories {
+    /// All sharded fronts.
+    pub(super) fn fronts(&self) -> impl Iterator<Item = &GatewayKey> {
+        self.fronts.keys()
+    }
+
     /// A shard's stream was opened or closed.
     pub(super) fn reset_shard(&mut self, shard: ShardId) {
         self.acknowledged.remove(&shard);

@@ -36,7 +36,7 @@ pub(super) struct Endpoints {
     reported: BTreeMap<GatewayKey, Confirmations>,
     unconfirmed_since: BTreeMap<GatewayKey, BTreeMap<ShardId, Duration>>,
     /// Shards that can be withdrawn within the limit of the pool.
-    withdrawable: BTreeSet<ShardId>,
+    pub(super) withdrawable: BTreeSet<ShardId>,
     checked_at: Duration,
     zones: BTreeMap<ShardId, String>,
     /// The last load report on each open stream.
@@ -50,6 +50,11 @@ pub(super) struct Endpoints {
 }
 
 impl Endpoints {
+    /// Whether a shard has reported its load on its open stream, and its reports are not overdue.
+    pub(super) fn is_heard(&self, shard: ShardId) -> bool {
+        self.heard_at.contains_key(&shard) && !self.unheard.contains(&shard)
+    }
+
     /// Returns whether the silent shards have changed.
     fn update_silent(&mut self, live: &BTreeSet<ShardId>, now: Duration) -> bool {
         let shards = BTreeSet::from_iter(overdue(&self.heard_at, now));

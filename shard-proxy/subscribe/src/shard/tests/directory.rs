@@ -20,6 +20,7 @@ fn tenant() -> TenantId {
 fn directory(members: &[&str]) -> Vec<Op> {
     let sharded = ShardedFront {
         secret: GatewaySecret([7; 32]),
+        out_of_service: Vec::new(),
     };
     let mut ops = vec![
         Op::put(&FactKey::Peers, &Fact::Peers(Peers::default())),

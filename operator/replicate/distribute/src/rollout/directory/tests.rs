@@ -132,6 +132,24 @@ impl Test {
         texts(self.rollout.tick(self.now))
     }
 
+    /// Lets some seconds pass in which these shards report. Returns the reports about shards out of service.
+    fn out_of_service(&mut self, seconds: u32, reporting: &[u32]) -> Vec<Vec<u32>> {
+        let mut reports = Vec::new();
+        for _ in 0..seconds {
+            self.now += MS * 1000;
+            for shard in reporting {
+                self.rollout.heard(ShardId(*shard), self.now);
+            }
+            self.rollout.endpoint_reports(self.now);
+            for effect in self.rollout.tick(self.now) {
+                if let Effect::Report(RolloutReport::OutOfService(shards)) = effect {
+                    reports.push(shards.iter().map(|shard| shard.0).collect());
+                }
+            }
+        }
+        reports
+    }
+
     fn withdrawn_from_front(&mut self) -> Vec<ShardId> {
         let reports = self.rollout.endpoint_reports(self.now).into_iter();
         let withdrawn = reports.filter_map(|report| match report {
@@ -243,4 +261,30 @@ fn shards_that_can_serve_an_older_revision_directly_are_missing() {
         test.edit(7, false).pop(),
         Some("7 on [0], not on [3]".into())
     );
+}
+
+#[test]
+fn a_shard_without_contact_is_out_of_service_until_it_has_the_directory_again() {
+    let mut test = Test::settled();
+    assert_eq!(test.out_of_service(2, &[0, 1, 2, 3]), [[0; 0]]);
+    assert!(test.out_of_service(4, &[0, 1, 2]).is_empty());
+    assert_eq!(test.out_of_service(2, &[0, 1, 2]), [[3]]);
+    test.rollout.disconnected(ShardId(3), test.now);
+    test.rollout.connected(ShardId(3), test.now);
+    assert!(test.out_of_service(2, &[0, 1, 2, 3]).is_empty());
+    test.have(&[3], 2);
+    assert_eq!(test.out_of_service(1, &[0, 1, 2, 3]), [[0; 0]]);
+    // The fault is probably in the control plane.
+    test.serve(&[3], &front(), 1);
+    assert!(test.out_of_service(20, &[0]).is_empty());
+}
+
+#[test]
+fn a_stopping_shard_is_out_of_service_at_once_and_a_new_leader_keeps_the_list() {
+    let mut test = Test::restored();
+    test.rollout.restored_out_of_service(&[ShardId(7)]);
+    test.rollout.set_stopping(ShardId(1), true);
+    assert_eq!(test.out_of_service(1, &[0, 1, 2, 3]), [[1, 7]]);
+    test.rollout.set_stopping(ShardId(1), false);
+    assert_eq!(test.out_of_service(1, &[0, 1, 2, 3]), [[7]]);
 }

@@ -47,13 +47,22 @@ fn named(set: usize, name: &str, hostname: Option<&str>) -> Op {
 }
 
 fn switch(front: &str, is_on: bool) -> Op {
+    let on = without_shards(front, &[]);
+    Op {
+        value: on.value.filter(|_| is_on),
+        ..on
+    }
+}
+
+fn without_shards(front: &str, shards: &[u32]) -> Op {
     let sharded = ShardedFront {
         secret: GatewaySecret([7; 32]),
+        out_of_service: shards.iter().copied().map(ShardId).collect(),
     };
-    Op {
-        key: encode(&FactKey::ShardedFront(key(front))),
-        value: is_on.then(|| encode(&Fact::ShardedFront(sharded))),
-    }
+    Op::put(
+        &FactKey::ShardedFront(key(front)),
+        &Fact::ShardedFront(sharded),
+    )
 }
 
 fn peers(port: u16) -> Op {
@@ -197,6 +206,22 @@ fn only_the_shards_of_a_sharded_front_and_of_its_members_have_its_directory() {
 }
 
 #[test]
+fn at_most_half_of_the_shards_of_a_member_are_out_of_service() {
+    let (mut replica, mut shard) = (Replica::sharded(), Facts::default());
+    shard.connect(&mut replica, 0);
+    replica.set(placed(&key("a"), &[1, 2]));
+    for (out, listed) in [
+        (&[1, 3][..], "2"),
+        (&[1, 2], "1, 2"),
+        (&[2], "1"),
+        (&[], "1, 2"),
+    ] {
+        replica.set(without_shards("front", out));
+        assert_eq!(shard.text(), format!("Peers front a@[{listed}] a=x"));
+    }
+}
+
+#[test]
 fn a_shard_gets_the_directory_before_its_first_member() {
     let mut replica = Replica::sharded();
     let mut shard = Facts::default();
@@ -321,9 +346,10 @@ proptest! {
                         0 => Op::remove(&FactKey::Placement(gateway)),
                         1 => moving(&gateway, &shard, &other, &[]),
                         2 => moving(&gateway, &shard, &[], &other),
-                        _ => placed(&gateway, &shard),
+                        _ => placed(&gateway, &[shard[0], 3]),
                     });
                 }
+                11 if second == 3 => replica.set(without_shards(front, &[first as u32])),
                 11 => replica.set(switch(front, second > 0)),
                 12 if chain.tip() > Revision(0) && !chain.removed_at_tip() => {
                     replica.remove(&gateway);
