@@ -88,6 +88,10 @@ impl Plane for ShardPlane {
         self.data.set_policy_fact(key, fact);
     }
 
+    fn change_directories(&self, changes: impl Iterator<Item = (FactKey, Option<Fact>)>) {
+        self.data.change_directories(changes);
+    }
+
     fn table_built(&self, took: Duration) {
         self.table_builds.record(took);
     }

@@ -222,6 +222,11 @@ impl DataPlane {
         }
     }
 
+    /// Sets and removes members and names of sharded fronts. All names change in one step.
+    pub fn change_directories(&self, changes: impl Iterator<Item = (FactKey, Option<Fact>)>) {
+        self.members.set_facts(changes);
+    }
+
     /// The address at which this shard receives the counts of rate limits, and hops.
     pub fn peer_address(&self) -> Option<SocketAddr> {
         self.peer_address

@@ -167,7 +167,10 @@ impl Pool {
 
     pub(super) fn set_secret(&self, shard: usize, byte: u8) {
         let secret = GatewaySecret([byte; 32]);
-        let fact = Fact::ShardedFront(ShardedFront { secret });
+        let fact = Fact::ShardedFront(ShardedFront {
+            secret,
+            out_of_service: Vec::new(),
+        });
         self.shards[shard].set_policy_fact(&FactKey::ShardedFront(front()), Some(fact));
     }
 

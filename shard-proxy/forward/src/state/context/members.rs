@@ -1,7 +1,7 @@
 //! The members of shared addresses, by hostname: those that this shard serves, and those in the
 //! directory of a sharded front. The operator has decided which Gateway can use which name.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -111,6 +111,8 @@ pub(crate) struct Members {
 struct DirectoryFacts {
     fronts: HashMap<GatewayKey, DirectoryBuilder>,
     peers: PeerAddresses,
+    /// Fronts with changes that the workers do not see yet.
+    unpublished: HashSet<GatewayKey>,
 }
 
 impl Members {
@@ -182,6 +184,19 @@ impl Members {
 
     /// Sets or removes a fact of a directory. Other facts are ignored.
     pub(crate) fn set_fact(&self, key: &FactKey, fact: Option<&Fact>) {
+        self.write_fact(key, fact);
+        self.publish();
+    }
+
+    /// As [`Members::set_fact`], but all names change in one step.
+    pub(crate) fn set_facts(&self, changes: impl Iterator<Item = (FactKey, Option<Fact>)>) {
+        for (key, fact) in changes {
+            self.write_fact(&key, fact.as_ref());
+        }
+        self.publish();
+    }
+
+    fn write_fact(&self, key: &FactKey, fact: Option<&Fact>) {
         match (key, fact) {
             (FactKey::ShardedFront(front), fact) => self.build(front, |builder| {
                 builder.directory.secret = match fact {
@@ -227,17 +242,25 @@ impl Members {
         }
     }
 
-    /// Changes the directory of a front, and publishes the result.
+    /// Changes the next version of the directory of a front.
     fn build(&self, front: &GatewayKey, change: impl FnOnce(&mut DirectoryBuilder)) {
-        let DirectoryFacts { fronts, peers } = &mut *self.facts.lock();
-        let builder = fronts.entry(front.clone()).or_default();
-        change(builder);
-        builder.directory.peers = Arc::clone(peers);
-        let directory = (!builder.is_empty()).then(|| Arc::new(builder.directory.clone()));
-        if directory.is_none() {
-            fronts.remove(front);
+        let facts = &mut *self.facts.lock();
+        change(facts.fronts.entry(front.clone()).or_default());
+        facts.unpublished.insert(front.clone());
+    }
+
+    /// Gives the changed directories to the workers.
+    fn publish(&self) {
+        let facts = &mut *self.facts.lock();
+        for front in facts.unpublished.drain() {
+            let builder = facts.fronts.entry(front.clone()).or_default();
+            builder.directory.peers = Arc::clone(&facts.peers);
+            let directory = (!builder.is_empty()).then(|| Arc::new(builder.directory.clone()));
+            if directory.is_none() {
+                facts.fronts.remove(&front);
+            }
+            self.change(&front, |front| front.directory = directory);
         }
-        self.change(front, |front| front.directory = directory);
     }
 
     fn change(&self, front: &GatewayKey, change: impl FnOnce(&mut Front)) {
@@ -360,5 +383,45 @@ impl Client {
     pub(crate) fn transfer_to_remote(&self, tenant: &Arc<Tenant>) -> Result<(), NoSeat> {
         self.worker.scheduler.queue(tenant).adopt_current();
         self.state.transfer(&self.worker, tenant, false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_snapshot::directory::SharedName;
+
+    use super::*;
+
+    #[test]
+    fn a_name_has_a_member_while_it_passes_to_another_one() {
+        let (members, front) = (Members::default(), GatewayKey::new("platform", "front"));
+        let names = |member: &str, hostname: &str| {
+            let key = FactKey::MemberNames {
+                front: front.clone(),
+                member: GatewayKey::new(member, "edge"),
+                owner: api::ListenerOwner::Gateway,
+            };
+            let name = SharedName {
+                hostname: hostname.into(),
+                port: 443,
+                is_tls: true,
+            };
+            (key, Some(Fact::MemberNames(vec![name])))
+        };
+        let holder = || {
+            let search = Search {
+                front: &front,
+                port: 443,
+                is_tls: true,
+                host: "a.test",
+                chosen: None,
+            };
+            let owner = members.search(search).ok()??;
+            Some(owner.key().namespace.to_string())
+        };
+        members.set_facts([names("old", "a.test"), names("any", "*.test")].into_iter());
+        let changes = [names("old", "b.test"), names("new", "a.test")].into_iter();
+        members.set_facts(changes.inspect(|_| assert_eq!(holder().as_deref(), Some("old"))));
+        assert_eq!(holder().as_deref(), Some("new"));
     }
 }
