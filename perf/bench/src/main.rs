@@ -60,6 +60,8 @@ struct Flags {
 enum Bench {
     /// Time of a backup from three replicas with 100,000 routes, and whether it causes an election
     Backup(manifests::Workload),
+    /// Time until a tenant with triple load has its shards, moves under a constant load, and the start of an empty pool
+    Capacity(tenancy::CapacityOptions),
     /// Memory of 8 shards with many certificates, and the time of the first handshake with each
     Certs {
         /// ECDSA certificates, in thousands
@@ -227,6 +229,7 @@ fn main() -> ExitCode {
         Bench::Series(workload) => cardinality::series(workload),
         Bench::Tls(options) => options.run(compare::tls),
         Bench::Train(options) => train::train(options),
+        Bench::Capacity(options) => tenancy::capacity(options),
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
         Bench::Curves => tenancy::curves(),
         Bench::Domains(options) => tenancy::domains(&options),

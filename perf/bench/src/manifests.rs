@@ -24,13 +24,13 @@ fn class_name(pool: usize) -> String {
 }
 
 /// An additional ShardPool and its GatewayClass.
-fn additional_pool(pool: usize, shards: usize) -> String {
+pub(crate) fn additional_pool(pool: usize, shards: usize) -> String {
     let (name, namespace) = (class_name(pool), "shardway-system");
     let reference =
         format!("{{group: shardway.dev, kind: ShardPool, namespace: {namespace}, name: {name}}}");
     let class =
         format!("{{controllerName: shardway.dev/gateway-controller, parametersRef: {reference}}}");
-    let spec = format!("{{shards: {shards}, shardsPerGateway: {}}}", shards.min(2));
+    let spec = format!("{{shards: {shards}, shardsPerGateway: 2}}");
     object(SHARDWAY_API_VERSION, "ShardPool", namespace, &name, &spec)
         + &object(GATEWAY_API_VERSION, "GatewayClass", "", &name, &class)
 }
@@ -76,7 +76,8 @@ pub(crate) fn gateway(namespace: &str, name: &str) -> String {
     gateway_in_pool(namespace, name, 0)
 }
 
-fn gateway_in_pool(namespace: &str, name: &str, pool: usize) -> String {
+/// As [`gateway`], with the class of a pool.
+pub(crate) fn gateway_in_pool(namespace: &str, name: &str, pool: usize) -> String {
     let class = class_name(pool);
     let listener = format!("{{name: http, port: {GATEWAY_PORT}, protocol: HTTP}}");
     let spec = format!("{{gatewayClassName: {class}, listeners: [{listener}]}}");

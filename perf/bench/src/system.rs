@@ -48,6 +48,8 @@ pub(crate) struct Settings {
     pub(crate) uses_all_shards: bool,
     /// The pools beside the main one, which the manifests must have. All get the same part of the shards.
     pub(crate) additional_pools: usize,
+    /// The last shards, which wait for [`System::start_remaining_shards`].
+    pub(crate) unstarted_shards: usize,
     pub(crate) logs_access: bool,
     /// The address that the only Gateway requests, instead of one on loopback.
     pub(crate) gateway_address: Option<Ipv4Addr>,
@@ -144,7 +146,16 @@ impl System {
             let operator = self.start_operator(ordinal)?;
             self.operators.push(Some(operator));
         }
-        for shard in 0..self.size.shards {
+        self.start_shards_below(self.size.shards - self.settings.unstarted_shards)
+    }
+
+    /// Starts the shards that [`Settings::unstarted_shards`] has left out.
+    pub(crate) fn start_remaining_shards(&mut self) -> anyhow::Result<()> {
+        self.start_shards_below(self.size.shards)
+    }
+
+    fn start_shards_below(&mut self, count: usize) -> anyhow::Result<()> {
+        for shard in self.shards.len()..count {
             let shard = self.start_shard(shard)?;
             self.shards.push(shard);
         }

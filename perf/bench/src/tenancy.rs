@@ -1,5 +1,6 @@
 //! Benchmarks of many tenants on few shards.
 
+mod capacity;
 mod certs;
 mod curves;
 mod domains;
@@ -14,6 +15,7 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, anyhow};
 
+pub(crate) use self::capacity::{CapacityOptions, capacity};
 pub(crate) use self::certs::certs;
 pub(crate) use self::curves::curves;
 pub(crate) use self::domains::{DomainOptions, domains};

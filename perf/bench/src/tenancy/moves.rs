@@ -69,7 +69,7 @@ pub(crate) fn moves() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn send_requests(settings: &Settings, stop: &AtomicBool) -> anyhow::Result<Report> {
+pub(super) fn send_requests(settings: &Settings, stop: &AtomicBool) -> anyhow::Result<Report> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
