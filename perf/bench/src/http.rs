@@ -10,7 +10,10 @@ use anyhow::{Context, bail};
 const RESPONSE_WITHIN: Duration = Duration::from_secs(60);
 
 /// A keep-alive connection.
-pub(crate) struct Client(BufReader<TcpStream>);
+pub(crate) struct Client {
+    stream: BufReader<TcpStream>,
+    is_closing: bool,
+}
 
 impl Client {
     pub(crate) fn open(address: SocketAddr) -> anyhow::Result<Self> {
@@ -18,7 +21,15 @@ impl Client {
             TcpStream::connect(address).with_context(|| format!("connect to {address}"))?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(RESPONSE_WITHIN))?;
-        Ok(Self(BufReader::new(stream)))
+        Ok(Self {
+            stream: BufReader::new(stream),
+            is_closing: false,
+        })
+    }
+
+    /// Whether a response has had `Connection: close`.
+    pub(crate) fn is_closing(&self) -> bool {
+        self.is_closing
     }
 
     /// Sends `GET /` for a host, and returns the status.
@@ -35,13 +46,13 @@ impl Client {
 
     /// Sends requests without waiting for their responses.
     pub(crate) fn write(&mut self, requests: &[u8]) -> anyhow::Result<()> {
-        Ok(self.0.get_mut().write_all(requests)?)
+        Ok(self.stream.get_mut().write_all(requests)?)
     }
 
     /// Reads the next response.
     pub(crate) fn receive(&mut self) -> anyhow::Result<(u16, Vec<u8>)> {
         let mut line = String::new();
-        self.0
+        self.stream
             .read_line(&mut line)
             .context("read the status line")?;
         let status = line.split_whitespace().nth(1);
@@ -51,10 +62,11 @@ impl Client {
         let mut length = 0;
         loop {
             let mut header = String::new();
-            self.0.read_line(&mut header)?;
+            self.stream.read_line(&mut header)?;
             if header.trim().is_empty() {
                 break;
             }
+            self.is_closing |= header.trim().eq_ignore_ascii_case("connection: close");
             if let Some((name, value)) = header.split_once(':')
                 && name.eq_ignore_ascii_case("content-length")
             {
@@ -62,7 +74,7 @@ impl Client {
             }
         }
         let mut body = vec![0; length];
-        self.0.read_exact(&mut body)?;
+        self.stream.read_exact(&mut body)?;
         Ok((status, body))
     }
 }

@@ -216,8 +216,10 @@ fn measure_traffic<'a>(
         total,
         cpu_within_budgets: cpu_within_budgets(report),
         refused_cpu: report.part_of_capacity(report.refused_cpu_millis),
-        lacks_connections: total.connections > CONNECTIONS_SATURATED
-            && report.tenants.iter().any(is_refused_by_shard),
+        // A full shard refuses a connection before it counts for a tenant.
+        lacks_connections: report.connections_percent >= 100
+            || total.connections > CONNECTIONS_SATURATED
+                && report.tenants.iter().any(is_refused_by_shard),
         movable_memory: 0.0,
         cpu_millis_max: report.cpu_millis_max,
         tenants,

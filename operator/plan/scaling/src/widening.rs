@@ -23,7 +23,7 @@ const SHORTAGE_SECONDS: u32 = 8;
 const NEW_SHARDS_SECONDS: u32 = 60;
 /// A tenant is hot on a saturated shard of which it uses this part.
 const HOT_PART: f64 = 0.2;
-/// Time for clients to spread over new shards.
+/// Time for clients to spread over new shards. It ends early if they saturate these too.
 const SPREAD: Duration = Duration::from_secs(20);
 /// Weights of a new sample in the average traffic. It rises within seconds, for a scale-out, and falls within minutes.
 const RISE: f64 = 0.3;
@@ -41,6 +41,8 @@ struct History {
     traffic: f64,
     hot_seconds: u32,
     cool_seconds: u32,
+    /// Seconds since the last widening for which it has been hot on each shard that it wanted.
+    spread_hot_seconds: u32,
     widened_at: Option<Duration>,
     /// Since when half of its shards would have been sufficient.
     calm_since: Option<Duration>,
@@ -115,6 +117,14 @@ impl Widening {
                 // A missing report does not show that a shortage has ended.
                 history.cool_seconds = 0;
             }
+            let is_hot_everywhere = current
+                .hot
+                .is_some_and(|(hot, _)| hot >= shards.max(assignment.widened_to));
+            history.spread_hot_seconds = if is_hot_everywhere {
+                history.spread_hot_seconds.saturating_add(1)
+            } else {
+                0
+            };
             let limit = history.limit(observation, &assignment, is_on_all_common_shards, common);
             if history.hot_seconds.max(history.cool_seconds) >= SHORTAGE_SECONDS {
                 let shortage = lacking
@@ -157,9 +167,10 @@ impl History {
     /// The number of shards that the tenant must have from now on.
     fn wanted(&mut self, assignment: &Assignment, sizing: &Sizing, now: Duration) -> usize {
         let shards = assignment.shards.len();
-        let has_spread = self.widened_at.is_none_or(|at| now >= at + SPREAD);
+        let has_spread = self.spread_hot_seconds >= HOT_SECONDS
+            || self.widened_at.is_none_or(|at| now >= at + SPREAD);
         if self.hot_seconds >= HOT_SECONDS && has_spread {
-            self.widened_at = Some(now);
+            (self.widened_at, self.spread_hot_seconds) = (Some(now), 0);
             return 2 * shards;
         }
         let was_calm = self

@@ -6,14 +6,13 @@
 
 mod clients;
 
-use std::thread::{scope, sleep};
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use serde_json::Value;
 
 use self::clients::{Held, with_requests};
-use super::{address, joined};
+use super::address;
 use crate::http::Client;
 use crate::manifests::{
     LARGE_BUDGET, ONE_RULE, additional_pool, catch_all, class, gateway, gateway_in_pool, service,
@@ -28,11 +27,12 @@ const SHARDS: usize = 12;
 /// The load of a tenant's two shards before it triples; just below the autoscaler's target.
 const BASE_LOAD: f64 = 0.55;
 const CONNECTIONS_MAX: usize = 200;
-/// One tenant can have 80% of a shard's connections, so the base load is a part of that.
-const BASE_CONNECTIONS: usize = (2.0 * BASE_LOAD * 0.8 * CONNECTIONS_MAX as f64) as usize;
+const BASE_CONNECTIONS: usize = (2.0 * BASE_LOAD * CONNECTIONS_MAX as f64) as usize;
 const BASE_REQUESTS_PER_SEC: u32 = 1000;
-/// How long a load lasts before it triples, or before its moves count.
+/// How long a load lasts before it triples.
 const WARM_UP: Duration = Duration::from_secs(15);
+/// The shortest `scaleInAfterSeconds`, with which a pool has the most chances to flap.
+const SCALE_IN_AFTER: Duration = Duration::from_secs(60);
 /// Seconds for which a tripled load is observed. It is twice the limit, so a relapse shows.
 const OBSERVED_SECONDS: u32 = 60;
 
@@ -42,6 +42,17 @@ pub(crate) struct CapacityOptions {
     /// Minutes of constant load
     #[arg(long, default_value_t = 10)]
     minutes: u64,
+    /// Run only this part
+    #[arg(long)]
+    only: Option<Part>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Part {
+    /// The connections or the CPU of a tenant triple, in each tier
+    Triple,
+    /// Tenants of all tiers have a constant load
+    Constant,
 }
 
 pub(crate) fn capacity(options: CapacityOptions) -> anyhow::Result<()> {
@@ -50,14 +61,16 @@ pub(crate) fn capacity(options: CapacityOptions) -> anyhow::Result<()> {
     first_gateway(&endpoint)?;
     let cpu_millis_max = calibrate(&endpoint)?;
     println!("a shard has {cpu_millis_max} millicores and {CONNECTIONS_MAX} connections");
-    scope(|scope| {
-        let constant = scope.spawn(|| constant_load(&endpoint, cpu_millis_max, options.minutes));
+    if options.only != Some(Part::Constant) {
         for tier in TIERS {
             connections_triple(&endpoint, tier)?;
             cpu_triples(&endpoint, tier, cpu_millis_max)?;
         }
-        joined(constant.join())
-    })
+    }
+    if options.only != Some(Part::Triple) {
+        constant_load(&endpoint, cpu_millis_max, options.minutes)?;
+    }
+    Ok(())
 }
 
 /// Measures the time from the start of an empty pool's shards to the first response.
@@ -164,30 +177,35 @@ fn constant_load(endpoint: &str, cpu_millis_max: u32, minutes: u64) -> anyhow::R
         _ => "Shuffle",
     };
     let tenants: Vec<_> = (0..24).map(|n| (format!("t{n}"), tier(n))).collect();
-    let pool = format!("shards: 6, autoscaling: {{maxShards: {SHARDS}}}");
+    let window = SCALE_IN_AFTER.as_secs();
+    let pool =
+        format!("shards: 6, autoscaling: {{maxShards: {SHARDS}, scaleInAfterSeconds: {window}}}");
     let system = start(endpoint, &pool, &tenants, cpu_millis_max)?;
     let (mut targets, mut held) = (Vec::new(), Vec::new());
     for (number, (name, _)) in tenants.iter().enumerate() {
         let (address, weight) = (address(&system, name)?, 1 + 24 / (1 + number));
         targets.extend(std::iter::repeat_n(address, weight));
-        held.push(Held::new(address));
-        held[number].refill(2 * weight);
+        held.push((Held::new(address), weight));
     }
-    let placement = || anyhow::Ok(system.ask(0, "/api/v1/placement")?["gateways"].take());
-    let changes = with_requests(&targets, 2 * BASE_REQUESTS_PER_SEC, || {
-        sleep(4 * WARM_UP);
-        let (mut last, mut changes): (Value, u32) = (placement()?, 0);
-        for _ in 0..60 * minutes {
+    let (mut last, mut changes) = (system.ask(0, "/api/v1/placement")?, 0_u32);
+    with_requests(&targets, BASE_REQUESTS_PER_SEC, || {
+        // The start of the load is a change, which the pool may follow up and down.
+        let counts_from = Instant::now() + 3 * SCALE_IN_AFTER;
+        while counts_from.elapsed() < Duration::from_secs(60 * minutes) {
             sleep(Duration::from_secs(1));
-            held.iter_mut().for_each(Held::drop_closed);
-            let current = placement()?;
-            changes += u32::from(current != last);
+            for (connections, wanted) in &mut held {
+                connections.refill(*wanted);
+            }
+            let current = system.ask(0, "/api/v1/placement")?;
+            if Instant::now() > counts_from && current["gateways"] != last["gateways"] {
+                println!("  from {} to {}", last["pool"], current["pool"]);
+                changes += 1;
+            }
             last = current;
         }
-        anyhow::Ok(changes)
+        anyhow::Ok(())
     })??;
-    let size = &system.ask(0, "/api/v1/placement")?["pool"];
-    let (shards, load) = (&size["shards"], &size["loadPercent"]);
+    let (shards, load) = (&last["pool"]["shards"], &last["pool"]["loadPercent"]);
     let name = format!("changes of the placement in {minutes} minutes, {shards} shards at {load}%");
     verdict(&name, f64::from(changes), 0.0);
     Ok(())

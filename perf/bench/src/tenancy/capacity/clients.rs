@@ -52,23 +52,21 @@ impl Held {
         Self { address, clients }
     }
 
-    /// Tries once to open each missing connection. Returns whether all of them answer afterwards.
+    /// Sends a request on each of `wanted` connections, and opens the missing ones for that. Returns
+    /// whether each got its response. A shard can end a connection with `Connection: close`, to
+    /// spread the clients; the next call replaces that connection.
     pub(super) fn refill(&mut self, wanted: usize) -> bool {
-        for _ in self.clients.len()..wanted {
-            let opened = Client::open(self.address).ok();
-            self.clients
-                .extend(opened.and_then(|mut client| answers(&mut client).then_some(client)));
+        let mut open = std::mem::take(&mut self.clients).into_iter();
+        let mut has_all = true;
+        for _ in 0..wanted {
+            let client = open.next().map_or_else(|| Client::open(self.address), Ok);
+            let answered = client.and_then(|mut client| Ok((client.status(HOST)?, client)));
+            match answered {
+                Ok((200, client)) if client.is_closing() => {}
+                Ok((200, client)) => self.clients.push(client),
+                _ => has_all = false,
+            }
         }
-        self.drop_closed();
-        self.clients.len() >= wanted
+        has_all
     }
-
-    /// Sends a request on each connection, and forgets those without a response.
-    pub(super) fn drop_closed(&mut self) {
-        self.clients.retain_mut(answers);
-    }
-}
-
-fn answers(client: &mut Client) -> bool {
-    client.status(HOST).is_ok_and(|status| status == 200)
 }

@@ -12,7 +12,7 @@ use foldhash::HashSet;
 use shard_proxy_table::prefetch;
 
 use super::meters::Meters;
-use crate::tenancy::budget::{Account, Limit};
+use crate::tenancy::budget::Limit;
 use crate::tenancy::shares::{Shares, Tenant};
 
 /// The tenants of a shard, with their counters at the last report. It keeps each tenant until its last counts are read.
@@ -28,7 +28,7 @@ pub(super) struct TenantCounters {
 
 struct Known {
     tenant: Arc<Tenant>,
-    /// [`Account::activity`] before `counters` was read.
+    /// [`Account::activity`](crate::tenancy::budget::Account::activity) before `counters` was read.
     activity: u64,
     /// Boxed, so that the scan of idle tenants reads little memory.
     counters: Box<Counters>,
@@ -69,7 +69,7 @@ impl TenantCounters {
             let has_left = Arc::strong_count(tenant) == 1 && shares.forget_if_unused(tenant);
             let activity = tenant.account.activity();
             if activity != known.activity || tenant.open() > 0 || tenant.account.needs_report() {
-                let before = std::mem::replace(&mut *known.counters, Counters::of(&tenant.account));
+                let before = std::mem::replace(&mut *known.counters, Counters::of(tenant));
                 let new = known.counters.since(before);
                 known.activity = activity;
                 tenant.account.count_report();
@@ -152,10 +152,12 @@ fn usage_of(
 }
 
 impl Counters {
-    fn of(account: &Account) -> Self {
+    fn of(tenant: &Tenant) -> Self {
+        let account = &tenant.account;
         Self {
             used: account.usage(),
-            refused: account.refused.load(Relaxed),
+            // Refused connections tell the autoscaler that the demand is above what it sees.
+            refused: account.refused.load(Relaxed) + tenant.refused(),
             limited: account.limited.each_ref().map(|count| count.load(Relaxed)),
         }
     }
@@ -209,5 +211,21 @@ mod tests {
         first.account.requests.fetch_add(2, Relaxed);
         drop(first);
         assert_eq!(report(), (vec![(2, 0)], 5, 1));
+    }
+
+    #[test]
+    fn a_connection_above_the_share_is_reported_as_refused_by_no_budget() {
+        let shares = Shares::new(10);
+        let tenant = shares.tenant(&TenantId::Namespace("a".into()));
+        while shares.admit(&tenant).is_ok() {}
+        let period = Period {
+            end: Instant::now(),
+            length: Duration::from_secs(1),
+            id: 1,
+        };
+        let mut usage = ShardUsage::default();
+        TenantCounters::default().report(&shares, period, &mut usage);
+        let reported = &usage.tenants[0];
+        assert_eq!((reported.refused_per_sec, &reported.limited_by), (1, &None));
     }
 }

@@ -223,6 +223,15 @@ fn a_tenant_whose_load_triples_has_its_capacity_within_30_s_in_each_tier() {
 }
 
 #[test]
+fn a_tenant_that_saturates_its_new_shards_does_not_wait_for_more() {
+    let mut site = Site::new(12, None);
+    site.add(0, Tier::Shuffle);
+    site.load(0, Resource::Connections, 5000);
+    site.run(10);
+    assert_eq!(site.shards(0).len(), 8);
+}
+
+#[test]
 fn a_dedicated_tenant_grows_without_sharing_a_shard() {
     let mut site = Site::new(8, None);
     site.add(0, Tier::Dedicated);
