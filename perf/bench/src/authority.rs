@@ -60,14 +60,7 @@ impl Authority {
     /// A Secret that has the name of its host.
     pub(crate) fn secret(&self, namespace: &str, host: &str) -> anyhow::Result<String> {
         let (certificate, key) = self.issue(host)?;
-        let secret = json!({
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"namespace": namespace, "name": host},
-            "type": "kubernetes.io/tls",
-            "stringData": {"tls.crt": certificate, "tls.key": key},
-        });
-        Ok(format!("---\n{secret}\n"))
+        Ok(tls_secret(namespace, host, &certificate, &key))
     }
 
     /// A new certificate and its key, as PEM.
@@ -92,4 +85,16 @@ impl Authority {
             host.to_owned().try_into()?,
         )?)
     }
+}
+
+/// A Secret with a certificate and its key, both as PEM.
+pub(crate) fn tls_secret(namespace: &str, name: &str, certificate: &str, key: &str) -> String {
+    let secret = json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"namespace": namespace, "name": name},
+        "type": "kubernetes.io/tls",
+        "stringData": {"tls.crt": certificate, "tls.key": key},
+    });
+    format!("---\n{secret}\n")
 }

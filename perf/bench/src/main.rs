@@ -89,6 +89,8 @@ enum Bench {
     Curves,
     /// 20,000 ListenerSets with their own certificates on one Gateway: handshakes, memory, the cost of one more, and `check`
     Domains(tenancy::DomainOptions),
+    /// 30,000 tenants with 100,000 hostnames on one sharded address, and the cost of a hop, compared with nginx
+    Front(tenancy::FrontOptions),
     /// CPU for each gRPC call and message, compared with HAProxy, nginx and Envoy
     Grpc(compare::Options),
     /// Memory with many host names, and a shard's CPU for one more
@@ -233,6 +235,7 @@ fn main() -> ExitCode {
         Bench::Certs { thousands } => tenancy::certs(usize::from(thousands) * 1000),
         Bench::Curves => tenancy::curves(),
         Bench::Domains(options) => tenancy::domains(&options),
+        Bench::Front(options) => tenancy::front(options),
         Bench::Moves => tenancy::moves(),
         Bench::Tenants { rounds } => tenancy::neighbours(rounds).and_then(|()| tenancy::weights()),
         Bench::Cluster | Bench::Gateways => Err(anyhow::anyhow!(

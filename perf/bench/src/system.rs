@@ -187,6 +187,22 @@ impl System {
         Ok(())
     }
 
+    /// Kills a shard.
+    pub(crate) fn kill_shard(&mut self, shard: usize) -> anyhow::Result<()> {
+        let process = &mut self.shards[shard].0;
+        process.kill()?;
+        process.wait()?;
+        Ok(())
+    }
+
+    /// Starts a killed shard without its data, as a new pod starts.
+    pub(crate) fn start_empty_shard(&mut self, shard: usize) -> anyhow::Result<()> {
+        let number = self.shard_number(shard);
+        fs::remove_dir_all(self.data().join(format!("shard-{number}")))?;
+        self.shards[shard] = self.start_shard(shard)?;
+        Ok(())
+    }
+
     /// Kills a replica of the operator.
     pub(crate) fn kill_operator(&mut self, ordinal: usize) {
         self.operators[ordinal] = None;

@@ -130,7 +130,7 @@ enum Task {
     Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
     Fuzz(fuzz::Options),
-    /// Measure: capacity, certs, change, console, curves, gateways, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, pool, propagation, proxy, scale, series, soak, tenants, tls, wake
+    /// Measure: capacity, certs, change, console, curves, front, gateways, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, pool, propagation, proxy, scale, series, soak, tenants, tls, wake
     Bench {
         /// Name of the benchmark, then its flags
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
