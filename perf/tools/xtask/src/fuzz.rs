@@ -20,8 +20,9 @@ const INSTRUMENTATION: &[&str] = &[
     "-Coverflow-checks",
 ];
 
-pub(crate) const TARGETS: [&str; 6] = [
+pub(crate) const TARGETS: [&str; 7] = [
     "hello",
+    "hop",
     "http3",
     "log",
     "manifests",
