@@ -44,6 +44,9 @@ impl Planner {
     /// Returns the names of the pool that still gets the clients of a Gateway and of the pool of
     /// its class, if they differ.
     pub fn unfinished_pool_move(&self, gateway: &GatewayKey) -> Option<[String; 2]> {
+        if self.translation().stays_in_pool(gateway) {
+            return None;
+        }
         let wanted = match self.translation().pool(gateway)? {
             PoolName::Main => None,
             PoolName::Additional(name) => Some(name),
