@@ -58,7 +58,7 @@ pub(crate) struct Config {
     #[arg(long, env = "SHARDWAY_PEER_ADDRESS", value_name = "IP")]
     pub(crate) peer_address: Option<IpAddr>,
 
-    /// Port on the peer address, for TCP and UDP; 0 selects a free port
+    /// UDP port on the peer address; 0 selects a free port
     #[arg(
         long,
         env = "SHARDWAY_PEER_PORT",
@@ -66,6 +66,10 @@ pub(crate) struct Config {
         default_value_t = 0
     )]
     pub(crate) peer_port: u16,
+
+    /// TCP port on the peer address for the clients of a sharded address; all shards must have the same value [default: the number of each shard's peer port]
+    #[arg(long, env = "SHARDWAY_HOP_PORT", value_name = "PORT")]
+    pub(crate) hop_port: Option<std::num::NonZeroU16>,
 
     /// Addresses that routes must not reach, comma-separated: IP, IP:PORT, CIDR, NAME or NAME:PORT. Names are resolved every
     /// 30 s. This shard's admin endpoint and --operator are always included
@@ -322,6 +326,7 @@ impl Config {
                 self.peer_address.unwrap_or(defaults.target_address),
                 self.peer_port,
             ),
+            hop_port: self.hop_port,
             connections_max,
             client_connections_max: self.client_connections_max,
             memory: memory.map(|max_bytes| MemoryLimit {

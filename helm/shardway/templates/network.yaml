@@ -88,7 +88,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     {{- if eq $pods "shard" }}
-    # Clients can connect to the target ports of Gateways. The range excludes the peer port and the admin port.
+    # Clients can connect to the target ports of Gateways. The range excludes the port for hops and the admin port.
     - ports:
         {{- range tuple "TCP" "UDP" }}
         - port: 2000
@@ -109,10 +109,7 @@ spec:
       ports:
         - port: 7001
           protocol: TCP
-        - port: 7001
-          protocol: UDP
         - port: 15008
-        # The peer port before 0.3.0.
         - port: 7002
           protocol: UDP
     # Metrics and health.

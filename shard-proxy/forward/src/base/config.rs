@@ -62,6 +62,8 @@ pub struct ForwardConfig {
     pub shard: api::ShardId,
     /// The address for the counts of rate limits (UDP) and for hops (TCP); port 0 selects a free port.
     pub peer_address: std::net::SocketAddr,
+    /// The TCP port for hops on all shards. Without it, each shard uses the number of its peer port.
+    pub hop_port: Option<std::num::NonZeroU16>,
     /// Connections that wait for `accept`, for each socket. Default: 4096.
     pub backlog: i32,
     /// Maximum number of open client connections of the process. Further ones are closed at once. While more than half are in
@@ -161,6 +163,14 @@ pub struct ForwardConfig {
 }
 
 impl ForwardConfig {
+    /// Returns the address at which the shard with this peer address accepts hops.
+    pub(crate) fn hop_address(&self, mut peer: std::net::SocketAddr) -> std::net::SocketAddr {
+        if let Some(port) = self.hop_port {
+            peer.set_port(port.get());
+        }
+        peer
+    }
+
     /// Time after which a connection without a request is closed.
     pub(crate) fn idle_timeout(&self) -> Duration {
         self.keep_alive_timeout.unwrap_or(self.head_timeout)
@@ -215,6 +225,7 @@ impl ForwardConfig {
             target_address,
             shard: api::ShardId(0),
             peer_address: (target_address, 0).into(),
+            hop_port: None,
             backlog: 4096,
             cpu_millis_max: None,
             scheduler_interval: Duration::from_millis(50),

@@ -42,6 +42,16 @@ fn a_member_on_other_shards_gets_its_clients_and_only_these_shards_count_them() 
 }
 
 #[test]
+fn hops_can_have_another_port_than_the_counts_of_rate_limits() {
+    let pool = Pool::with(2, &[], |config| config.hop_port = 17_001.try_into().ok());
+    pool.add(&Member::new("a", "a.test"), &[1]);
+    assert_eq!(pool.ask("a.test"), ["a", "a"]);
+    let peer = pool.shards[1].peer_address().unwrap();
+    assert!(std::net::TcpStream::connect((peer.ip(), 17_001)).is_ok());
+    assert!(std::net::TcpStream::connect(peer).is_err());
+}
+
+#[test]
 fn the_serving_shard_has_the_client_and_the_policy_of_the_port() {
     let trusted = vec![AddressRange {
         address: [127, 0, 0, 0].into(),

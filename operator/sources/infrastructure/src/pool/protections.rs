@@ -23,7 +23,7 @@ use crate::clients::Clients;
 /// - Set by: Shardway
 /// - Value: the chart's value `pool.allowedClients`, as JSON
 const CHART_CLIENTS: &str = "shardway.dev/chart-allowed-clients";
-/// The target ports, without the peer port and the admin port. The chart has the same ranges.
+/// The target ports, without the port for hops and the admin port. The chart has the same ranges.
 const PORT_RANGES: [(i32, i32); 2] = [(2000, 7000), (7003, 32767)];
 
 /// The objects with which an installation protects the shards of its pools.

@@ -19,8 +19,8 @@ use crate::shards::{GATE, TEMPLATE, ZONE};
 const APP: &str = "shardway-shard";
 /// Port for health checks and metrics.
 const ADMIN_PORT: u16 = 7002;
-/// Port on which shards reach each other, over TCP and UDP. No Gateway gets it as a target port.
-const PEER_PORT: u16 = 7001;
+/// Port on which shards pass connections on to each other. No Gateway gets it as a target port.
+const HOP_PORT: u16 = 7001;
 /// Time after draining, in seconds, in which a shard writes its routing table to disk and its last log lines.
 const SHUTDOWN_SECONDS: i32 = 15;
 /// The volumes that Cluster Autoscaler may discard. It does not remove a node whose pods have other local volumes.
@@ -300,7 +300,9 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         value("SHARDWAY_ADMIN", &format!("[::]:{ADMIN_PORT}")),
         value("SHARDWAY_TARGET_ADDRESS", "::"),
         field("SHARDWAY_PEER_ADDRESS", "status.podIP"),
-        value("SHARDWAY_PEER_PORT", &PEER_PORT.to_string()),
+        // Over UDP. No Gateway gets this number as a target port.
+        value("SHARDWAY_PEER_PORT", &ADMIN_PORT.to_string()),
+        value("SHARDWAY_HOP_PORT", &HOP_PORT.to_string()),
         value("SHARDWAY_LOOPBACK_BACKENDS", "false"),
         // The kubelet replaces the reference. The shard's own addresses must be known without DNS.
         field("POD_IPS", "status.podIPs"),
@@ -329,8 +331,7 @@ fn container(pool: &ShardPool, settings: &PodSettings) -> Value {
         "env": env,
         "ports": [
             {"name": "admin", "containerPort": ADMIN_PORT, "protocol": "TCP"},
-            {"name": "peers", "containerPort": PEER_PORT, "protocol": "TCP"},
-            {"name": "peers-udp", "containerPort": PEER_PORT, "protocol": "UDP"},
+            {"name": "hops", "containerPort": HOP_PORT, "protocol": "TCP"},
         ],
         // Loading the routing table delays readiness only. Kubernetes restarts a process only if it does not respond.
         "startupProbe": probe("/healthz", 1, 1, 120),

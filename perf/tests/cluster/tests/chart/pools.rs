@@ -108,8 +108,8 @@ fn all_pools_can_be_sharded_and_only_shards_reach_their_peer_port() {
         assert_eq!(rules.len(), 1);
         let labels = &rules[0]["from"][0]["podSelector"]["matchLabels"];
         assert_eq!(labels["app.kubernetes.io/name"], "shardway-shard");
-        for protocol in ["TCP", "UDP"] {
-            let port = json!({"port": 7001, "protocol": protocol});
+        for (port, protocol) in [(7001, "TCP"), (7002, "UDP")] {
+            let port = json!({"port": port, "protocol": protocol});
             assert!(rules[0]["ports"].as_array().unwrap().contains(&port));
         }
     }

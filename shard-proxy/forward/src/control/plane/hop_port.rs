@@ -27,7 +27,7 @@ impl HopPort {
     pub(super) fn reserve(config: &ForwardConfig) -> (Self, SocketAddr) {
         let mut peer_address = config.peer_address;
         let mut bound = Vec::new();
-        if peer_address.port() == 0 {
+        if peer_address.port() == 0 && config.hop_port.is_none() {
             let free = (0..ATTEMPTS_MAX).find_map(|_| {
                 let free = UdpSocket::bind(peer_address).ok()?.local_addr().ok()?;
                 Some((free, bind(config, free).ok()?))
@@ -52,7 +52,7 @@ impl HopPort {
         if !self.workers.is_empty()
             && let Err(error) = self.try_listen(config, peer_address)
         {
-            tracing::error!(%error, "no socket for hops; other shards cannot pass clients of the shared address on to this one; check --peer-address and --peer-port");
+            tracing::error!(%error, "no socket for hops; other shards cannot pass clients of the shared address on to this one; check --peer-address and --hop-port");
         }
     }
 
@@ -87,7 +87,7 @@ fn bind(config: &ForwardConfig, peer_address: SocketAddr) -> io::Result<Vec<sock
         return Err(io::ErrorKind::AddrNotAvailable.into());
     }
     let key = SocketKey {
-        address: peer_address,
+        address: config.hop_address(peer_address),
         transport: Transport::Tcp,
     };
     bind_all(key, config.workers)

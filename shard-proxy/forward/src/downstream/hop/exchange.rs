@@ -67,7 +67,8 @@ impl HopTarget {
     /// All hops to a shard have one destination, and each keeps its port for a minute after its
     /// close. So 500 new connections each second would use up the kernel's ports.
     async fn connect(self, worker: &Worker) -> io::Result<TcpSocket> {
-        let mut connected = TcpSocket::connect(self.address).await;
+        let address = worker.config.hop_address(self.address);
+        let mut connected = TcpSocket::connect(address).await;
         for _ in 0..SPARE_ATTEMPTS {
             let kind = connected.as_ref().err().map(io::Error::kind);
             if !matches!(
@@ -77,7 +78,7 @@ impl HopTarget {
                 break;
             }
             let port = SPARE_PORTS.start() + (worker.random() % SPARE_PORTS.len() as u64) as u16;
-            connected = TcpSocket::connect_from(Some(port), self.address).await;
+            connected = TcpSocket::connect_from(Some(port), address).await;
         }
         connected
     }
