@@ -38,6 +38,8 @@ struct Known {
 struct Counters {
     used: UsageCounts,
     refused: u64,
+    /// Connections that were refused or closed because the tenant exceeded its share.
+    above_share: u64,
     limited: [u64; Limit::ALL.len()],
 }
 
@@ -136,18 +138,27 @@ fn usage_of(
     let refused_part =
         new.limited[Limit::FairShare as usize] as f64 / new.used.requests.max(1) as f64;
     usage.refused_cpu_millis += (f64::from(cpu_millis) * refused_part.min(1.0)) as u32;
+    // Refused connections tell the autoscaler that the demand is above what it sees. If a budget
+    // limits the tenant, the autoscaler reads the refusals as requests whose CPU does not count.
+    let limited_by = new.limited_by();
+    let refused = new.refused
+        + if limited_by.is_none() {
+            new.above_share
+        } else {
+            0
+        };
     Some(TenantUsage {
         tenant: tenant.id.clone(),
         cpu_millis,
         requests_per_sec: period.per_sec(new.used.requests),
-        refused_per_sec: period.per_sec(new.refused),
+        refused_per_sec: period.per_sec(refused),
         connections: tenant.open() as u32,
         demand_permille: divided.map(|(_, demand)| *demand).max().unwrap_or(0),
         demands: demands
             .iter()
             .map(|(limit, demand)| (limit.label().to_owned(), *demand))
             .collect(),
-        limited_by: new.limited_by().map(|limit| limit.label().to_owned()),
+        limited_by: limited_by.map(|limit| limit.label().to_owned()),
     })
 }
 
@@ -156,8 +167,8 @@ impl Counters {
         let account = &tenant.account;
         Self {
             used: account.usage(),
-            // Refused connections tell the autoscaler that the demand is above what it sees.
-            refused: account.refused.load(Relaxed) + tenant.refused(),
+            refused: account.refused.load(Relaxed),
+            above_share: tenant.refused(),
             limited: account.limited.each_ref().map(|count| count.load(Relaxed)),
         }
     }
@@ -166,6 +177,7 @@ impl Counters {
         Self {
             used: self.used.since(before.used),
             refused: self.refused.saturating_sub(before.refused),
+            above_share: self.above_share.saturating_sub(before.above_share),
             limited: std::array::from_fn(|at| self.limited[at].saturating_sub(before.limited[at])),
         }
     }
