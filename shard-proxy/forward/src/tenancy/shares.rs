@@ -224,7 +224,8 @@ impl Shares {
         self.open.load(Ordering::Relaxed) > self.late_quic.load(Ordering::Relaxed)
     }
 
-    fn free(&self) -> usize {
+    /// The connections that the shard can still take.
+    pub(crate) fn free(&self) -> usize {
         self.max.saturating_sub(self.open.load(Ordering::Relaxed))
     }
 }

@@ -66,11 +66,14 @@ impl Allocator {
         })
     }
 
-    /// Whether a shard that gets the clients of a front lacks one of its members. Cost: O(members).
+    /// Whether a shard that gets the clients of a front lacks a member that is not on its way there.
+    /// Cost: O(members).
     pub fn lacks_members(&self, front: &GatewayKey) -> bool {
         self.unreleased(front).is_some_and(|allocation| {
             let mut members = self.members(front);
-            members.any(|(_, member)| !is_on_all(member, &allocation.shards))
+            members.any(|(_, member)| {
+                member.joining.is_empty() && !is_on_all(member, &allocation.shards)
+            })
         })
     }
 

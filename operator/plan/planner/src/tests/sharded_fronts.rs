@@ -298,6 +298,19 @@ fn placements_without_the_fact_of_their_front_get_a_new_one() {
 }
 
 #[test]
+fn a_gateway_on_its_way_to_an_unsharded_front_does_not_shard_it_under_a_new_leader() {
+    let joined = member_manifest(MEMBERS);
+    let mut site = Site::new(&joined.replace("shared", "shardway"), Level::MAX);
+    site.run(3);
+    site.restart(&joined, Level::MAX);
+    site.run(1);
+    assert!(!site.placement(&member(MEMBERS)).joining.is_empty());
+    site.restart(&joined, Level::MAX);
+    site.run(1);
+    assert_eq!(site.front_fact(), None);
+}
+
+#[test]
 fn members_are_adopted_where_they_are_served() {
     let mut site = Site::new(&pool(true), Level::MAX);
     site.world.committed = RoutingSnapshot::default();

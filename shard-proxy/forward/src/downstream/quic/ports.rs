@@ -236,6 +236,9 @@ impl QuicPorts {
             return Err(Answer::NotHere(Vec::new()));
         }
         passed_member(&self.worker, passed)?;
+        if self.worker.pressure.is_high() || self.worker.shares.free() == 0 {
+            return Err(Answer::Full);
+        }
         // Each entry shard has its own address, and clients can pass from one to the other.
         let port = EntryPort {
             address: (Ipv6Addr::UNSPECIFIED, passed.port.public_port).into(),

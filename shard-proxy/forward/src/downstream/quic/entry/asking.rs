@@ -58,6 +58,12 @@ impl QuicPort {
         let Some(context::Owner::Remote(remote)) = found else {
             return self.end_here(handshake, now);
         };
+        // The port is draining then, and the peer would be the load balancer. This shard refuses it.
+        let table = socket.gateway.table.load_full();
+        let policy = table.port_policy(socket.listener_port);
+        if policy.is_some_and(|policy| policy.proxy_protocol.is_some()) {
+            return self.end_here(handshake, now);
+        }
         if let Some(slow) = asking.silent.last().filter(|_| now >= asking.next_at) {
             worker.stats.hop_event(HopEvent::Slow);
             worker.shard_health.avoid(*slow, now);
