@@ -6,6 +6,7 @@ mod config;
 mod files;
 mod last_usage;
 mod memory;
+mod peer_port;
 mod plane;
 mod protected;
 mod workers;
@@ -84,6 +85,7 @@ async fn run(config: Config) -> anyhow::Result<()> {
     let forward = ForwardConfig {
         connections_max: connection_limit.effective(),
         tracing: telemetry.span_collector().zip(config.sampling()),
+        last_peer_port: peer_port::last(&folder),
         ..forward
     };
     // Before the first table is served: its routes must not lead to this socket.
@@ -140,6 +142,9 @@ async fn run(config: Config) -> anyhow::Result<()> {
     // For users and scripts; Shardway itself does not read it.
     let _ = std::fs::create_dir_all(&folder);
     let _ = std::fs::write(folder.join("admin.addr"), &admin_address);
+    if let Some(address) = plane.data.peer_address() {
+        peer_port::remember(&folder, address.port());
+    }
     let table_metrics = Arc::new(TableMetrics {
         started: std::time::Instant::now(),
         plane: Arc::clone(&plane),

@@ -64,6 +64,8 @@ pub struct ForwardConfig {
     pub peer_address: std::net::SocketAddr,
     /// The TCP port for hops on all shards. Without it, each shard uses the number of its peer port.
     pub hop_port: Option<std::num::NonZeroU16>,
+    /// The free port to select first: the other shards may still know it. Default: none.
+    pub last_peer_port: Option<u16>,
     /// Connections that wait for `accept`, for each socket. Default: 4096.
     pub backlog: i32,
     /// Maximum number of open client connections of the process. Further ones are closed at once. While more than half are in
@@ -226,6 +228,7 @@ impl ForwardConfig {
             shard: api::ShardId(0),
             peer_address: (target_address, 0).into(),
             hop_port: None,
+            last_peer_port: None,
             backlog: 4096,
             cpu_millis_max: None,
             scheduler_interval: Duration::from_millis(50),

@@ -28,8 +28,10 @@ impl HopPort {
         let mut peer_address = config.peer_address;
         let mut bound = Vec::new();
         if peer_address.port() == 0 && config.hop_port.is_none() {
-            let free = (0..ATTEMPTS_MAX).find_map(|_| {
-                let free = UdpSocket::bind(peer_address).ok()?.local_addr().ok()?;
+            let mut ports = config.last_peer_port.into_iter().chain([0; ATTEMPTS_MAX]);
+            let free = ports.find_map(|port| {
+                let socket = UdpSocket::bind((peer_address.ip(), port)).ok()?;
+                let free = socket.local_addr().ok()?;
                 Some((free, bind(config, free).ok()?))
             });
             if let Some(free) = free {
