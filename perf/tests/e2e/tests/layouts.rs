@@ -1,7 +1,7 @@
 //! Each test of isolation runs in each layout of tenants. Shares of the CPU are times, so `bench tenants` measures them.
 
 mod guests;
-mod site;
+pub(crate) mod site;
 
 use std::io::{Read, Write};
 

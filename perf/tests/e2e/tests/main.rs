@@ -25,6 +25,7 @@ mod recovery;
 mod released;
 mod replicas;
 mod rollout;
+mod sharded_address;
 mod slo;
 mod state;
 mod streams;

@@ -27,7 +27,7 @@ const BUFFERED: &str = "matches: [{queryParams: [{name: buffered, value: '1'}]}]
     filters: [{type: ExtensionRef, extensionRef: {group: shardway.dev, kind: RouteFilter, name: text}}]";
 const BODY_MATCH: &str = "bodyMatch: {maxSize: 1Mi, contentTypes: [text/plain], conditions: [{from: Text, type: Contains, value: x}]}";
 
-pub(super) fn object(kind: &str, namespace: &str, name: &str, spec: &str) -> String {
+pub(crate) fn object(kind: &str, namespace: &str, name: &str, spec: &str) -> String {
     let version = match kind {
         "Ingress" => "networking.k8s.io/v1",
         _ if kind.ends_with("Policy") || kind == "RouteFilter" => "shardway.dev/v1alpha1",
