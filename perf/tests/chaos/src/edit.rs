@@ -68,6 +68,8 @@ impl Route {
 pub(crate) enum Edit {
     /// Creates a tenant, with version 1 of its routes.
     Join(Tenant),
+    /// The same, with a Gateway behind the front of the main pool.
+    JoinFront(Tenant),
     /// Deletes a tenant, which frees its target ports.
     Leave(Tenant),
     /// Writes this version of a route. It is also the generation of the object.
@@ -82,6 +84,8 @@ pub(crate) enum Edit {
     /// Moves all Gateways away from one shard, or ends that.
     Drain(Option<u8>),
     Rebalance,
+    /// Sets `sharedAddress.sharded`.
+    Sharded(bool),
 }
 
 impl Edit {
@@ -89,12 +93,13 @@ impl Edit {
     pub(crate) fn tenant(self) -> Option<Tenant> {
         match self {
             Self::Join(tenant)
+            | Self::JoinFront(tenant)
             | Self::Leave(tenant)
             | Self::Version(tenant, ..)
             | Self::Restrict(tenant)
             | Self::Move(tenant, _)
             | Self::Lift(tenant) => Some(tenant),
-            Self::Scale(_) | Self::Drain(_) | Self::Rebalance => None,
+            Self::Scale(_) | Self::Drain(_) | Self::Rebalance | Self::Sharded(_) => None,
         }
     }
 }
@@ -114,6 +119,7 @@ pub(crate) struct TenantSpec {
     pub(crate) versions: BTreeMap<Route, u64>,
     pub(crate) is_restricted: bool,
     pub(crate) pool: Pool,
+    pub(crate) is_member: bool,
 }
 
 impl Desired {
@@ -130,11 +136,12 @@ impl Desired {
 
     pub(crate) fn apply(&mut self, edit: Edit) {
         match edit {
-            Edit::Join(tenant) => {
+            Edit::Join(tenant) | Edit::JoinFront(tenant) => {
                 let spec = TenantSpec {
                     versions: Route::ALL.map(|route| (route, 1)).into(),
                     is_restricted: false,
                     pool: tenant.first_pool(),
+                    is_member: edit == Edit::JoinFront(tenant),
                 };
                 self.tenants.insert(tenant, spec);
                 self.joined += 1;
@@ -148,7 +155,7 @@ impl Desired {
             Edit::Move(tenant, pool) => self.spec(tenant).pool = pool,
             Edit::Scale(size) => self.pool_size = size,
             Edit::Drain(shard) => self.drained = shard,
-            Edit::Rebalance => {}
+            Edit::Rebalance | Edit::Sharded(_) => {}
         }
     }
 

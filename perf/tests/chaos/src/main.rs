@@ -21,6 +21,7 @@
 
 mod edit;
 mod fault;
+mod front;
 mod history;
 mod plan;
 mod plant;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 
+use crate::front::Members;
 use crate::history::Event;
 use crate::plan::{FIRST_EDITS, Step, plan};
 use crate::rules::{self, Coverage, Rule, Violation};
@@ -50,9 +51,10 @@ pub(crate) fn run(settings: Settings, folder: &Path) -> anyhow::Result<bool> {
 
 /// Ends at the first violation, so that the ends of the logs show its cause.
 fn play(world: &mut World, settings: &Settings) -> anyhow::Result<Vec<Violation>> {
+    let members = Members::of_seed(settings.seed);
     FIRST_EDITS
         .into_iter()
-        .try_for_each(|edit| world.edit(edit))?;
+        .try_for_each(|edit| world.edit(members.adapt(edit)))?;
     let violations = settle(
         world,
         settings,
@@ -67,7 +69,7 @@ fn play(world: &mut World, settings: &Settings) -> anyhow::Result<Vec<Violation>
         world.plant(plant)?;
     }
     let (began, mut checked) = (Instant::now(), Instant::now());
-    let mut steps = plan(settings).into_iter().peekable();
+    let mut steps = members.adapt_plan(plan(settings)).into_iter().peekable();
     while began.elapsed() < settings.length || steps.peek().is_some() || world.has_faults() {
         match steps.next_if(|(at, _)| *at <= began.elapsed()) {
             Some((_, Step::Edit(edit))) => world.edit(edit)?,

@@ -44,6 +44,7 @@ use self::recorder::Recorder;
 pub(crate) use self::threads::hold_thread;
 use crate::edit::{Edit, Tenant};
 use crate::fault::{Fault, Target};
+use crate::front::Members;
 use crate::history::{Event, History};
 use crate::plant::Plant;
 use crate::process::{OPERATORS, Pool, Process};
@@ -76,6 +77,9 @@ impl World {
         let network = Network::start()?;
         let store = Arc::<Mutex<Store>>::default();
         objects::install(&mut store.lock());
+        if Members::of_seed(settings.seed) != Members::None {
+            objects::install_front(&mut store.lock());
+        }
         let api_servers: Vec<_> = (0..OPERATORS)
             .map(|_| ApiServer::start_at(network::API_SERVER, Arc::clone(&store)))
             .collect();
@@ -114,7 +118,7 @@ impl World {
     }
 
     pub(crate) fn edit(&mut self, edit: Edit) -> anyhow::Result<()> {
-        if let Edit::Join(tenant) = edit {
+        if let Edit::Join(tenant) | Edit::JoinFront(tenant) = edit {
             backends::start(tenant)?;
             self.clients.add(tenant);
         }

@@ -52,7 +52,7 @@ pub(crate) fn unsettled(history: &History) -> Option<(Option<Tenant>, String)> {
     }
     tenants.iter().find_map(|(tenant, seen)| {
         let difference = match desired.tenants.get(tenant) {
-            Some(spec) => seen.difference(spec)?,
+            Some(spec) => seen.difference(spec, desired.pool_size)?,
             None if seen.endpoints.is_empty() => return None,
             None => "it has left, but still has endpoints".to_owned(),
         };
@@ -86,7 +86,7 @@ impl<'h> Seen<'h> {
         }
     }
 
-    fn difference(&self, spec: &TenantSpec) -> Option<String> {
+    fn difference(&self, spec: &TenantSpec, pool_size: u8) -> Option<String> {
         if !self.is_green {
             return Some("its Gateway is not green".to_owned());
         }
@@ -94,16 +94,25 @@ impl<'h> Seen<'h> {
             return Some("its restriction is not Programmed".to_owned());
         }
         let is_in_pool = |shard: &Process| shard.pool() == Some(spec.pool);
-        if self.endpoints.len() != SHARDS_PER_GATEWAY || !self.endpoints.iter().all(is_in_pool) {
+        // Each shard of the pool accepts the clients of a member.
+        let count = if spec.is_member {
+            pool_size.into()
+        } else {
+            SHARDS_PER_GATEWAY
+        };
+        if self.endpoints.len() != count || !self.endpoints.iter().all(is_in_pool) {
             return Some(format!("its endpoints are {:?}", self.endpoints));
         }
         // If no key could be found, the rule of the pools could not fail.
-        if let Some(shard) = self
+        let holders = self
             .endpoints
             .iter()
-            .find(|shard| !self.holders.contains(shard))
-        {
-            return Some(format!("its key was not found on the disk of {shard}"));
+            .filter(|shard| self.holders.contains(shard));
+        if holders.count() < SHARDS_PER_GATEWAY {
+            return Some(format!(
+                "its key was found only on the disks of {:?}",
+                self.holders
+            ));
         }
         for (&route, &newest) in &spec.versions {
             let name = route.name();

@@ -1,11 +1,15 @@
 //! A run has checked enough: without traffic, faults or statuses, no other rule could fail.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
 use super::{Finding, freshness, restrictions};
+use crate::edit::{Edit, Tenant};
 use crate::history::{Event, History, Outcome, Request};
+
+/// Longer than the time between two searches for keys.
+const KEY_FOUND_WITHIN: Duration = Duration::from_secs(5);
 
 /// What the rules have judged from the first fault on.
 #[derive(Debug)]
@@ -17,6 +21,8 @@ pub(crate) struct Coverage {
     refused: usize,
     /// Different versions of routes among the compared responses, also after the faults.
     versions: usize,
+    /// Responses for members from shards without their key, in the whole run. `None` without members.
+    passed_on: Option<usize>,
 }
 
 pub(super) fn check(history: &History, length: Duration) -> Option<Finding> {
@@ -26,7 +32,8 @@ pub(super) fn check(history: &History, length: Duration) -> Option<Finding> {
     let is_enough = coverage.faults >= 1
         && coverage.compared >= responses_min
         && coverage.refused >= responses_min / 2
-        && coverage.versions >= 5;
+        && coverage.versions >= 5
+        && coverage.passed_on != Some(0);
     (!is_enough).then(|| {
         (
             history.end(),
@@ -62,8 +69,39 @@ impl Coverage {
                 .count(),
             refused: refused.count(),
             versions: versions.collect::<BTreeSet<_>>().len(),
+            passed_on: passed_on(history),
         }
     }
+}
+
+fn passed_on(history: &History) -> Option<usize> {
+    let members: BTreeSet<Tenant> = history
+        .edits()
+        .filter_map(|(_, edit)| {
+            edit.tenant()
+                .filter(|tenant| edit == Edit::JoinFront(*tenant))
+        })
+        .collect();
+    let mut found_at = BTreeMap::new();
+    for (at, event) in history.events() {
+        if let Event::Key(shard, tenant) = event {
+            found_at.insert((Some(*shard), *tenant), at);
+        }
+    }
+    // A key is found only at the next check. Before the faults, that follows the first response.
+    let first_check = history.time_of(&Event::FaultPhaseBegan).unwrap_or_default();
+    let passed = history.requests().filter(|(at, request)| {
+        let checked = if *at < first_check {
+            first_check
+        } else {
+            *at + KEY_FOUND_WITHIN
+        };
+        let found = found_at.get(&(request.shard, request.tenant));
+        members.contains(&request.tenant)
+            && matches!(request.outcome, Outcome::Served { .. })
+            && found.is_none_or(|found| *found > checked)
+    });
+    (!members.is_empty()).then(|| passed.count())
 }
 
 impl fmt::Display for Coverage {
@@ -73,10 +111,12 @@ impl fmt::Display for Coverage {
             compared,
             refused,
             versions,
+            passed_on,
         } = self;
         write!(
             f,
             "{faults} faults; during them {compared} compared responses and {refused} refusals; {versions} versions"
-        )
+        )?;
+        passed_on.map_or(Ok(()), |count| write!(f, "; {count} responses over hops"))
     }
 }

@@ -10,7 +10,7 @@ pub(super) fn check(history: &History) -> Option<Finding> {
     let mut wanted = BTreeSet::new();
     for (at, event) in history.events() {
         match *event {
-            Event::Edit(Edit::Join(tenant)) => {
+            Event::Edit(Edit::Join(tenant) | Edit::JoinFront(tenant)) => {
                 wanted.insert((tenant, Some(tenant.first_pool())));
             }
             Event::Edit(Edit::Move(tenant, pool)) => {

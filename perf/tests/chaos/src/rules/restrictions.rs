@@ -55,6 +55,8 @@ fn lifted_by(edit: Edit) -> Option<Tenant> {
     match edit {
         Edit::Lift(tenant) | Edit::Leave(tenant) => Some(tenant),
         Edit::Join(_)
+        | Edit::JoinFront(_)
+        | Edit::Sharded(_)
         | Edit::Version(..)
         | Edit::Restrict(_)
         | Edit::Move(..)

@@ -297,6 +297,28 @@ fn each_difference_from_the_objects_prevents_convergence() {
 }
 
 #[test]
+fn each_shard_must_answer_for_a_member_also_without_its_key() {
+    let mut events = settled();
+    events.retain(|(_, event)| *event != Event::Edit(Edit::Join(OWN)));
+    events.insert(0, edit(0, Edit::JoinFront(OWN)));
+    assert_eq!(violated(Rule::Convergence, &events), Some(5));
+    let all = [0, 1, 2].map(Shard).to_vec();
+    events.push((5, Event::Status(OWN, Status::Endpoints(all))));
+    assert_eq!(violated(Rule::Convergence, &events), Some(5));
+    let hops = |events: &Events| Coverage::of(&history(events)).to_string();
+    assert!(hops(&events).ends_with("; 0 responses over hops"));
+    events.push(request_at(Some(Shard(2)), 5, Route::App, served(1)));
+    events.push(request_at(
+        Some(Shard(2)),
+        5,
+        Route::Admin,
+        Outcome::Refused,
+    ));
+    assert_eq!(violated(Rule::Convergence, &events), None);
+    assert!(hops(&events).ends_with("; 1 responses over hops"));
+}
+
+#[test]
 fn a_run_that_finds_no_key_has_not_converged() {
     let mut events = settled();
     events.retain(|(_, event)| *event != Event::Key(Shard(1), OWN));

@@ -9,6 +9,7 @@ use anyhow::Context;
 use parking_lot::Mutex;
 use perf_e2e::store::Store;
 
+use super::objects::hostname;
 use super::observer::endpoints;
 use super::probes::get;
 use super::recorder::Recorder;
@@ -118,13 +119,20 @@ impl Clients {
         }
         for (shard, address) in endpoints {
             let recorder = self.recorder.clone();
-            std::thread::spawn(move || record(&recorder, Some(shard), request(address, route)));
+            std::thread::spawn(move || {
+                record(&recorder, Some(shard), request(address, tenant, route));
+            });
         }
     }
 }
 
-fn request(address: SocketAddr, route: Route) -> Outcome {
-    let response = match get(address, &format!("/{}", route.name()), TIMEOUT) {
+fn request(address: SocketAddr, tenant: Tenant, route: Route) -> Outcome {
+    let response = match get(
+        address,
+        &hostname(tenant),
+        &format!("/{}", route.name()),
+        TIMEOUT,
+    ) {
         Ok(response) => response,
         Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {
             return Outcome::Failed("no response".to_owned());

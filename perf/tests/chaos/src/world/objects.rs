@@ -14,7 +14,11 @@ use crate::process::{FIRST_POOL_SIZE, INTERNAL_SHARDS, Pool, Process, SHARDS_PER
 pub(super) const SYSTEM: &str = "system";
 /// The load balancer of the harness has no delay, so moves and drains can be short.
 pub(super) const DRAIN_WAIT_SECONDS: u32 = 2;
-const GATEWAY: &str = "web";
+/// The name of the front, and of the GatewayClass of its members.
+pub(super) const FRONT: &str = "shared";
+pub(super) const GATEWAY: &str = "web";
+/// The certificate of [`EXAMPLE`] is valid for its names.
+const DOMAIN: &str = "team-a.test";
 const POLICY: &str = "office";
 const BACKEND: &str = "backend";
 /// A Secret with a certificate and its key.
@@ -46,6 +50,38 @@ pub(super) fn install(store: &mut Store) {
     }
 }
 
+/// Writes what the chart adds for a sharded address.
+pub(super) fn install_front(store: &mut Store) {
+    let hostname = format!("*.{DOMAIN}");
+    let tls = json!({"mode": "Passthrough"});
+    let listeners = json!([
+        {"name": "http", "port": 80, "protocol": "HTTP", "hostname": hostname},
+        {"name": "tls", "port": 443, "protocol": "TLS", "hostname": hostname, "tls": tls},
+    ]);
+    let spec = json!({"gatewayClassName": Pool::Main.name(), "listeners": listeners});
+    store.put("gateways", object(SYSTEM, FRONT, &spec));
+    let spec = json!({
+        "controllerName": "shardway.dev/gateway-controller",
+        "parametersRef": {
+            "group": "gateway.networking.k8s.io", "kind": "Gateway", "namespace": SYSTEM, "name": FRONT,
+        },
+    });
+    store.put(
+        "gatewayclasses",
+        json!({"metadata": {"name": FRONT}, "spec": spec}),
+    );
+    write(store, Edit::Sharded(true), None);
+}
+
+/// The name of a member. Other Gateways serve each name.
+pub(super) fn hostname(tenant: Tenant) -> String {
+    format!("{tenant}.{DOMAIN}")
+}
+
+pub(super) fn is_member(gateway: &Value) -> bool {
+    gateway["spec"]["gatewayClassName"] == FRONT
+}
+
 /// Writes the GatewayClass with the name of a pool.
 fn write_class(store: &mut Store, class: Pool, parameters: Option<Pool>) {
     let mut spec = json!({"controllerName": "shardway.dev/gateway-controller"});
@@ -62,15 +98,20 @@ fn write_class(store: &mut Store, class: Pool, parameters: Option<Pool>) {
 
 pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
     match edit {
-        Edit::Join(tenant) => {
+        Edit::Join(tenant) | Edit::JoinFront(tenant) => {
             write_backend(store, tenant);
             for route in Route::ALL {
                 write_route(store, tenant, route, 1, None);
             }
             write_secret(store, tenant);
-            write_gateway(store, tenant, tenant.first_pool());
+            let class = if edit == Edit::JoinFront(tenant) {
+                FRONT
+            } else {
+                tenant.first_pool().name()
+            };
+            write_gateway(store, tenant, class);
         }
-        Edit::Move(tenant, pool) => write_gateway(store, tenant, pool),
+        Edit::Move(tenant, pool) => write_gateway(store, tenant, pool.name()),
         Edit::Leave(tenant) => {
             let namespace = tenant.to_string();
             store.delete("gateways", &namespace, GATEWAY);
@@ -87,6 +128,9 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
         Edit::Lift(tenant) => store.delete("securitypolicies", &tenant.to_string(), POLICY),
         Edit::Scale(size) => patch_pool(store, &json!({"shards": size})),
         Edit::Drain(shard) => patch_pool(store, &json!({"drainedShards": shard.as_slice()})),
+        Edit::Sharded(is_sharded) => {
+            patch_pool(store, &json!({"sharedAddress": {"sharded": is_sharded}}));
+        }
         Edit::Rebalance => {
             let unused = store.log.len();
             patch_pool(store, &json!({"rebalance": unused}));
@@ -95,13 +139,18 @@ pub(super) fn write(store: &mut Store, edit: Edit, plant: Option<Plant>) {
 }
 
 /// The clients use the first listener. The second one gives the shards a key.
-fn write_gateway(store: &mut Store, tenant: Tenant, pool: Pool) {
+fn write_gateway(store: &mut Store, tenant: Tenant, class: &str) {
     let tls = json!({"certificateRefs": [{"name": secret_name(tenant)}]});
-    let listeners = json!([
-        {"name": "http", "port": 80, "protocol": "HTTP"},
-        {"name": "https", "port": 443, "protocol": "HTTPS", "tls": tls},
-    ]);
-    let spec = json!({"gatewayClassName": pool.name(), "listeners": listeners});
+    let mut listeners = [
+        json!({"name": "http", "port": 80, "protocol": "HTTP"}),
+        json!({"name": "https", "port": 443, "protocol": "HTTPS", "tls": tls}),
+    ];
+    if class == FRONT {
+        for listener in &mut listeners {
+            listener["hostname"] = json!(hostname(tenant));
+        }
+    }
+    let spec = json!({"gatewayClassName": class, "listeners": listeners});
     store.put("gateways", object(&tenant.to_string(), GATEWAY, &spec));
 }
 

@@ -9,43 +9,99 @@ use perf_load::marked;
 use serde_json::Value;
 
 use super::network::process_at;
+use super::objects::{FRONT, GATEWAY, SYSTEM, is_member};
 use crate::edit::{Route, Tenant};
 use crate::history::Status;
 use crate::process::Process;
 
 /// The EndpointSlice of each tenant's Gateway.
 const SLICE: &str = "shardway-web-v4";
+const FRONT_SLICE: &str = "shardway-shared-v4";
+
+/// The resource, the tenant and the name of an object.
+type Key = (String, Tenant, String);
 
 /// A reader of the store's log, which has each write with its time.
 #[derive(Default)]
 pub(super) struct Observer {
     position: usize,
-    /// By resource, tenant and name.
-    last: BTreeMap<(String, Tenant, String), Status>,
+    last: BTreeMap<Key, Status>,
+    /// What the Gateway of each member says by itself.
+    members: BTreeMap<Tenant, Status>,
+    /// The status of the front, unless it is green.
+    front_problem: Option<String>,
+    front_endpoints: Vec<Process>,
 }
 
 impl Observer {
     /// The changes of statuses since the last call.
     pub(super) fn read(&mut self, store: &Store) -> Vec<(Instant, Tenant, Status)> {
         let events = &store.log[std::mem::replace(&mut self.position, store.log.len())..];
-        let changes = events.iter().filter_map(|event| {
-            let tenant = Tenant::parse(meta(&event.object, "namespace"))?;
-            let status = status(event)?;
-            let key = (
-                event.plural.clone(),
-                tenant,
-                meta(&event.object, "name").to_owned(),
-            );
-            let is_changed = self.last.insert(key, status.clone()).as_ref() != Some(&status);
-            is_changed.then_some((event.at, tenant, status))
-        });
-        changes.collect()
+        let mut changes = Vec::new();
+        for event in events {
+            for (key, status) in self.statuses(event) {
+                let tenant = key.1;
+                if self.last.insert(key, status.clone()).as_ref() != Some(&status) {
+                    changes.push((event.at, tenant, status));
+                }
+            }
+        }
+        changes
     }
+
+    fn statuses(&mut self, event: &Event) -> Vec<(Key, Status)> {
+        let [namespace, name] = ["namespace", "name"].map(|field| meta(&event.object, field));
+        let Some(status) = status(event) else {
+            return Vec::new();
+        };
+        match (Tenant::parse(namespace), status) {
+            (None, Status::Gateway { is_green, text }) => {
+                self.front_problem = (!is_green).then_some(text);
+            }
+            (None, Status::Endpoints(shards)) => self.front_endpoints = shards,
+            (None, Status::Route { .. } | Status::Restriction { .. }) => {}
+            (Some(tenant), status) if is_member(&event.object) => {
+                if event.type_ == "DELETED" {
+                    self.members.remove(&tenant);
+                    return of_member(tenant, status, Vec::new()).into();
+                }
+                self.members.insert(tenant, status);
+            }
+            (Some(tenant), status) => {
+                return vec![((event.plural.clone(), tenant, name.to_owned()), status)];
+            }
+        }
+        // A member has the endpoints of its front, and the front reports their problems.
+        let members = self.members.iter().flat_map(|(tenant, own)| {
+            let status = match (own, &self.front_problem) {
+                (Status::Gateway { is_green: true, .. }, Some(problem)) => Status::Gateway {
+                    is_green: false,
+                    text: format!("the front {FRONT} has {problem}"),
+                },
+                _ => own.clone(),
+            };
+            of_member(*tenant, status, self.front_endpoints.clone())
+        });
+        members.collect()
+    }
+}
+
+fn of_member(tenant: Tenant, gateway: Status, endpoints: Vec<Process>) -> [(Key, Status); 2] {
+    let key = |plural: &str, name: &str| (plural.to_owned(), tenant, name.to_owned());
+    [
+        (key("gateways", GATEWAY), gateway),
+        (key("endpointslices", SLICE), Status::Endpoints(endpoints)),
+    ]
 }
 
 /// Where kube-proxy sends new connections for the Gateway of a tenant.
 pub(super) fn endpoints(store: &Store, tenant: Tenant) -> Vec<(Process, SocketAddr)> {
-    usable(&store.get("endpointslices", &tenant.to_string(), SLICE))
+    let namespace = tenant.to_string();
+    if is_member(&store.get("gateways", &namespace, GATEWAY)) {
+        usable(&store.get("endpointslices", SYSTEM, FRONT_SLICE))
+    } else {
+        usable(&store.get("endpointslices", &namespace, SLICE))
+    }
 }
 
 fn usable(slice: &Value) -> Vec<(Process, SocketAddr)> {
@@ -104,7 +160,7 @@ fn status(event: &Event) -> Option<Status> {
         "securitypolicies" => Some(Status::Restriction {
             is_programmed: is_programmed(&status["ancestors"][0]),
         }),
-        "endpointslices" if name == SLICE => Some(Status::Endpoints(
+        "endpointslices" if [SLICE, FRONT_SLICE].contains(&name) => Some(Status::Endpoints(
             usable(object).into_iter().map(|(shard, _)| shard).collect(),
         )),
         _ => None,

@@ -22,7 +22,9 @@ impl Probes {
             let failures = Arc::new(AtomicU32::new(failures));
             let shared = Arc::downgrade(&failures);
             let [period, timeout] = [period, timeout].map(Duration::from_secs);
-            std::thread::spawn(move || repeat(&shared, period, || get(admin, path, timeout)));
+            std::thread::spawn(move || {
+                repeat(&shared, period, || get(admin, "chaos.test", path, timeout));
+            });
             failures
         };
         Self {
@@ -55,10 +57,15 @@ fn repeat(failures: &Weak<AtomicU32>, period: Duration, probe: impl Fn() -> io::
 }
 
 /// The response to a GET on a new connection, with its head.
-pub(super) fn get(address: SocketAddr, path: &str, timeout: Duration) -> io::Result<String> {
+pub(super) fn get(
+    address: SocketAddr,
+    host: &str,
+    path: &str,
+    timeout: Duration,
+) -> io::Result<String> {
     let mut stream = TcpStream::connect_timeout(&address, timeout)?;
     stream.set_read_timeout(Some(timeout))?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: chaos.test\r\nConnection: close\r\n\r\n");
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes())?;
     let mut response = String::new();
     stream.read_to_string(&mut response)?;

@@ -144,6 +144,7 @@ impl Programs {
         let mut flags = vec![
             format!("--id={pod}"),
             format!("--target-address={}", address(Process::Shard(number))),
+            format!("--peer-port={PEER_PORT}"),
             format!("--token-file={}", token.display()),
             format!("--trust={}", trust_file().display()),
             format!("--memory-dir={}", files.display()),
