@@ -145,6 +145,11 @@ impl Streams {
         if stream.report_current(self.revision) {
             events.push(Event::Directories(shard, self.revision));
         }
+        // From a report that came before this answer. No other shard can pass connections on to
+        // this one until its address is committed.
+        if stream.load.usage.peer_address.is_some() {
+            events.push(Event::Load(shard, stream.load.clone()));
+        }
         let mut placed = 0;
         for gateway in self.interest.gateways_of(shard) {
             placed += 1;

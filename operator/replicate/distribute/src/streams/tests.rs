@@ -627,6 +627,35 @@ fn a_shard_ahead_of_this_replica_keeps_its_active_revision() {
 }
 
 #[test]
+fn the_peer_address_of_a_waiting_shard_is_reported_when_its_hello_is_answered() {
+    let mut replica = Replica::on(Arc::default());
+    let (_shard, _) = replica.send_hello(SHARD, delivery::Hello::default());
+    let usage = api_snapshot::usage::ShardUsage {
+        peer_address: Some(([10, 0, 0, 1], 7001).into()),
+        ..Default::default()
+    };
+    let load = delivery::Load {
+        usage: encode(&usage),
+        ..Default::default()
+    };
+    let message = FromShard {
+        message: Some(from_shard::Message::Load(load)),
+    };
+    assert!(
+        replica
+            .streams
+            .message(SHARD, message, replica.now)
+            .is_empty()
+    );
+    replica.apply(Command::Begin(Epoch(7)));
+    let reported = replica.deliver().into_iter().find_map(|event| match event {
+        Event::Load(SHARD, load) => load.usage.peer_address,
+        _ => None,
+    });
+    assert_eq!(reported, usage.peer_address);
+}
+
+#[test]
 fn messages_carry_the_trace_of_their_change() {
     let mut replica = Replica::new();
     let facts = vec![placed(&web(), &[0])];
