@@ -18,7 +18,7 @@ fn each_kind_has_a_working_example() {
 
 #[test]
 fn two_tenants_share_a_pool_and_an_address() {
-    let up = Up::start("tenants");
+    let up = Up::start_at_with_flags("tenants", None, Vec::new(), &["--shards=3"]);
     let (address, port, _) = up.binding("shardway-system", "shared", 80);
     assert_eq!(up.run_readme(&format!("{address}:{port}")), 10);
     let shared = format!("'Host: api.globex.gateways.test' http://{address}:{port}/");

@@ -121,7 +121,9 @@ fn the_server_name_selects_a_member_and_no_other_host_is_reachable_with_it() {
 
 #[test]
 fn each_shard_answers_for_a_member_while_its_address_becomes_sharded_and_whole_again() {
-    let up = Up::start("tenants");
+    let up = start_with_change("pool.yaml", |text| {
+        text.replace("sharded: true", "sharded: false")
+    });
     let (.., target_port) = up.binding("shardway-system", "shared", 80);
     let shards = [0, 1].map(|shard| Clients {
         up: &up,
@@ -149,11 +151,11 @@ fn each_shard_answers_for_a_member_while_its_address_becomes_sharded_and_whole_a
         hops() > before
     };
     assert!(!is_passed_on());
-    let pool = "{apiVersion: shardway.dev/v1alpha1, kind: ShardPool, metadata: {name: default, namespace: shardway-system},
-  spec: {shards: 2, shardsPerGateway: 1, sharedAddress: {sharded: true}}}";
-    up.edit("platform.yaml", |text| format!("{text}---\n{pool}\n"));
+    up.edit("pool.yaml", |text| {
+        text.replace("sharded: false", "sharded: true") + "  shardsPerGateway: 1\n"
+    });
     wait_for("a hop", || is_passed_on().then_some(()));
-    up.edit("platform.yaml", |text| {
+    up.edit("pool.yaml", |text| {
         text.replace("sharded: true", "sharded: false")
     });
     wait_for("the end of the hops", || (!is_passed_on()).then_some(()));
