@@ -15,7 +15,7 @@ use shard_proxy_subscribe::{ClientConfig, MemoryDisk};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
 
-pub(crate) use self::plane::{BAD, Plane, Served};
+pub(crate) use self::plane::{BAD, MEMBER_SECRET, Plane, Served};
 use crate::network::{Endpoint, Host, Network};
 use crate::plant::Plant;
 use crate::process::{Process, spawn_on};

@@ -19,13 +19,12 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use serde_json::{Value, json};
 
-pub(crate) use self::fronts::MEMBER_SECRET;
 pub(crate) use self::pools::{MARK, Wishes};
 use crate::api_server::{ApiServer, key};
 use crate::controllers::put_pod;
 use crate::determinism::now;
 use crate::operator::NAMESPACE;
-use crate::shard::BAD;
+use crate::shard::{BAD, MEMBER_SECRET};
 
 pub(crate) const NAMESPACES: [&str; 2] = ["direct", "staged"];
 /// `guarded` has a SecurityPolicy, and `foreign` needs a grant of the other namespace. `left` and `right` change only in batches.

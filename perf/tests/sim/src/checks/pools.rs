@@ -9,8 +9,8 @@ use operator_planner::committed_fact;
 use super::{Checked, Slices, ensure, fronts};
 use crate::api_server::{ApiServer, key};
 use crate::operator::NAMESPACE;
-use crate::shard::Served;
-use crate::users::{MARK, MEMBER_SECRET, Users};
+use crate::shard::{MEMBER_SECRET, Served};
+use crate::users::{MARK, Users};
 use crate::world::{POOLS, World, pool_at};
 
 /// Checks that a shard has nothing of a Gateway that was never accepted for its pool.

@@ -19,10 +19,11 @@ use shard_proxy_table::SubTable;
 
 use crate::determinism::now;
 use crate::plant::Plant;
-use crate::users::MEMBER_SECRET;
 
 /// All requests of a rule fail whose name ends with this.
 pub(crate) const BAD: &str = "-bad";
+/// The Secret with the certificate of an Ingress.
+pub(crate) const MEMBER_SECRET: &str = "member";
 
 #[derive(Default)]
 pub(crate) struct Plane(pub(crate) Mutex<Served>);

@@ -7,9 +7,6 @@ use serde_json::{Value, json};
 
 use super::Users;
 
-/// The Secret with the certificate of an Ingress.
-pub(crate) const MEMBER_SECRET: &str = "member";
-
 impl Users {
     /// Switches the layout of the main pool. An additional pool follows with its next edit.
     pub(super) fn toggle_sharding(&mut self) {
