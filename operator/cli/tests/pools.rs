@@ -197,7 +197,7 @@ fn an_edit_of_a_pool_counts_like_a_move_of_its_gateways() {
         ("service: {type: ClusterIP}", "service: {type: NodePort}", 1, "loses service.type ClusterIP"),
         ("service: {loadBalancerSourceRanges: [10.0.0.0/8]}", "", 1, "loses service.loadBalancerSourceRanges"),
         ("allowedClients: [{podSelector: {}}]", "", 1, "loses allowedClients"),
-        ("service: {annotations: {scheme: internal}}", "", 3, "other clients may reach its address"),
+        ("service: {annotations: {scheme: internal}}", "", 0, "its Service gets other annotations"),
         ("service: {loadBalancerClass: example.com/lb}", "", 3, "other clients may reach its address"),
         ("", "service: {type: ClusterIP}", 0, "its address changes"),
     ];

@@ -219,7 +219,7 @@ impl Pipeline {
                     self.release_ports().await;
                     self.check_versions();
                     self.check_delivery().await;
-                    self.admit_refused().await;
+                    self.translate_pending().await;
                 }
                 Some(report) = self.proposer.next_report() => {
                     if leads {

@@ -1,5 +1,7 @@
 //! In a cluster: publishes the desired Service of each Gateway, and runs the pools.
 
+mod last_settings;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +24,8 @@ use operator_planner::{Planner, Pool};
 use operator_status::{GatewayFacts, StatusAddress};
 use operator_translate::TenantSettings;
 use tokio::sync::{mpsc, watch};
+
+use self::last_settings::LastSettings;
 
 /// The Services of all Gateways, and the pools that serve them.
 pub struct GatewayServices {
@@ -51,6 +55,7 @@ pub struct GatewayServices {
     outdated: BTreeSet<GatewayKey>,
     /// Desired Services that were published since this replica leads.
     published: BTreeMap<GatewayKey, DesiredService>,
+    last_settings: LastSettings,
     /// Gateways whose parameters have not been read yet. Their Services stay as they are.
     unread: BTreeSet<GatewayKey>,
     /// Every Gateway was published. Services without a Gateway are deleted as soon as no Gateway is `unread`.
@@ -92,6 +97,7 @@ impl GatewayServices {
             confirmations: BTreeMap::new(),
             outdated: BTreeSet::new(),
             published: BTreeMap::new(),
+            last_settings: LastSettings::default(),
             unread: BTreeSet::new(),
             must_delete_unowned: false,
         }
@@ -237,6 +243,10 @@ impl GatewayServices {
         loop {
             tokio::select! {
                 Some(observed) = self.observed_services.recv() => {
+                    let published = self.published.get(&observed.gateway);
+                    if !observed.exists && published.is_some_and(|service| service.keeps_settings) {
+                        self.outdated.insert(observed.gateway.clone());
+                    }
                     self.observed.insert(observed.gateway.clone(), observed.clone());
                     return ClusterEvent::Service(observed);
                 }
@@ -270,6 +280,7 @@ impl GatewayServices {
     pub(crate) fn lead(&mut self, client: Option<Client>) {
         self.outdated.clear();
         self.published.clear();
+        self.last_settings = LastSettings::default();
         self.unread.clear();
         self.must_delete_unowned = false;
         // Another replica may change them now.
@@ -316,6 +327,7 @@ impl GatewayServices {
             let is_member = planner.translation().generated_name(&gateway).is_some();
             if is_member || planner.translation().gateway_status(&gateway).is_none() {
                 self.observed.remove(&gateway);
+                self.last_settings.remove(&gateway);
                 self.published.remove(&gateway);
                 let class = planner
                     .index()
@@ -331,25 +343,37 @@ impl GatewayServices {
                 is_changed = true;
                 continue;
             }
-            let published = self.published.get(&gateway);
             let parameters = planner.translation().config_map(&gateway);
             let is_unread = parameters.is_some_and(|key| planner.index().is_unread(key))
                 || self.pool_settings(planner, &gateway).is_none();
-            if is_unread && published.is_none() {
+            if is_unread && !self.published.contains_key(&gateway) {
                 self.unread.insert(gateway);
                 continue;
             }
             let Some(kept) = self.kept_service(planner, &gateway) else {
                 self.published.remove(&gateway);
+                self.last_settings.remove(&gateway);
                 self.service_controller.keep_address(gateway);
                 continue;
             };
+            // The parameters of a joining Gateway are meant for its next pool, but they are better
+            // than no Service.
+            let is_missing = self
+                .observed
+                .get(&gateway)
+                .is_some_and(|service| !service.exists);
+            let is_due = !planner.is_joining_pool(&gateway)
+                || (is_missing && !self.last_settings.has(&kept));
+            let requested = self.with_settings(planner, &kept).filter(|_| is_due);
+            let serving_pool = planner.allocator().serving_pool(&gateway);
+            let settings = self.last_settings.choose(requested, kept, serving_pool);
             let desired = with_endpoints(
-                self.with_settings(planner, &kept).unwrap_or(kept),
+                settings,
                 planner,
                 committed,
                 self.confirmations.get(&gateway),
             );
+            let published = self.published.get(&gateway);
             if published == Some(&desired) {
                 continue;
             }
@@ -516,13 +540,9 @@ impl GatewayServices {
         })
     }
 
-    /// Adds the settings that a Gateway asks for. `None` when they are invalid, or are meant for a
-    /// pool that does not serve it yet.
+    /// Adds the settings that a Gateway asks for. `None` when they are invalid.
     fn with_settings(&self, planner: &Planner, kept: &DesiredService) -> Option<DesiredService> {
         let gateway = &kept.gateway;
-        if planner.is_joining_pool(gateway) {
-            return None;
-        }
         let infrastructure = planner.translation().infrastructure(gateway)?;
         let (of_pool, _) = self.pool_settings(planner, gateway)?;
         let mut parameters = infrastructure.parameters.clone();

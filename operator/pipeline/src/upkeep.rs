@@ -117,13 +117,21 @@ impl Pipeline {
         }
     }
 
-    /// Serves the objects that a limit of size has refused, if their tenants have got room.
-    pub(crate) async fn admit_refused(&mut self) {
-        if self.planner.translation().may_admit_refused() && !self.proposer.needs_resync() {
+    /// Translates the refused objects that may fit now, and the Gateways whose move was undone.
+    /// Call it each second.
+    pub(crate) async fn translate_pending(&mut self) {
+        let translation = self.planner.translation();
+        let cause = if translation.may_admit_refused() {
+            "the room of a tenant changed"
+        } else if translation.has_returned_gateways() {
+            "a move to another pool was undone"
+        } else {
+            return;
+        };
+        if !self.proposer.needs_resync() {
             let translated = self.planner.versions_mut().translate(Vec::new());
             let change = self.planner.change(&self.state.snapshot_copy(), translated);
-            self.commit_change(change, Cause::internal("the room of a tenant changed"))
-                .await;
+            self.commit_change(change, Cause::internal(cause)).await;
         }
     }
 

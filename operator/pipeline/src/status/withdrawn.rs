@@ -40,6 +40,11 @@ pub(super) fn withdraw(
     let Some(last) = statuses.get(object).filter(|_| !may_be_served) else {
         return;
     };
+    // Tools replace a class by deleting and creating it, and DNS records follow the addresses. So
+    // only an edit of the Gateway itself ends its status.
+    if is_gateway && accepted_generation(&last) >= Some(gateway.meta.generation) {
+        return;
+    }
     let message = if index.class(class).is_none() {
         // Each Gateway that was placed has this condition.
         let mut conditions = last["conditions"].as_array().into_iter().flatten();
@@ -52,9 +57,7 @@ pub(super) fn withdraw(
         })
     } else {
         // Another installation writes the same conditions, so they prove nothing here.
-        let is_ours = is_gateway
-            && statuses.has_set(object)
-            && accepted_generation(&last) < Some(gateway.meta.generation);
+        let is_ours = is_gateway && statuses.has_set(object);
         is_ours.then(|| format!("waiting for the controller of GatewayClass {class}"))
     };
     if let Some(status) = message.and_then(|message| withdrawal(&last, &message, now)) {

@@ -157,6 +157,8 @@ impl Moves {
             .keys()
             // A refused Service must not stop the autoscalers of two pools.
             .filter(|gateway| !self.waits_for_service(gateway, allocator))
+            // Nor must a destination whose shards do not start stop the pool that still serves.
+            .filter(|gateway| allocator.serving_pool(gateway) != Some(pool))
             .filter_map(|gateway| allocator.placement(gateway));
         let mut shards = placements.flat_map(|placement| placement.all_shards());
         self.queue.has_pool(pool) || shards.any(|shard| shard.pool() == pool)

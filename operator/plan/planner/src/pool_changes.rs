@@ -3,7 +3,7 @@
 //! In a cluster, the new shards serve the Gateway first, while its Service stays as it is. Then the
 //! Service gets the settings of the new pool, and only after that do the new shards get clients.
 
-use api::{GatewayKey, PoolNumber};
+use api::{GatewayKey, PoolName, PoolNumber};
 
 use crate::planner::Planner;
 
@@ -11,7 +11,7 @@ impl Planner {
     /// The pool whose settings the Service of a Gateway must have; `None` if it is not placed.
     pub fn service_pool(&self, gateway: &GatewayKey) -> Option<PoolNumber> {
         if self.is_joining_pool(gateway) {
-            self.allocator.former_pool(gateway)
+            self.allocator.serving_pool(gateway)
         } else {
             self.allocator.pool_of(gateway)
         }
@@ -19,7 +19,7 @@ impl Planner {
 
     /// Whether a Gateway moves to a pool that does not serve it yet.
     pub fn is_joining_pool(&self, gateway: &GatewayKey) -> bool {
-        self.allocator.former_pool(gateway).is_some()
+        self.allocator.serving_pool(gateway).is_some()
             && !self.moves.waits_for_service(gateway, &self.allocator)
     }
 
@@ -35,10 +35,18 @@ impl Planner {
 
     /// The pool that a Gateway must count for; `None` if that does not change.
     pub(crate) fn permitted_pool(&mut self, gateway: &GatewayKey) -> Option<PoolNumber> {
-        if self.allocator.pool_of(gateway).is_some() && self.translation().stays_in_pool(gateway) {
+        if let Some(current) = self.allocator.pool_of(gateway)
+            && self.translation().stays_in_pool(gateway)
+        {
             // Its Service cannot follow, so a move that has begun is undone.
-            let former = self.allocator.former_pool(gateway);
-            return former.filter(|_| self.has_services);
+            let serving = self.allocator.serving_pool(gateway);
+            let serving = serving.filter(|_| self.has_services);
+            if let Some(pool) = self.pool(serving.unwrap_or(current)) {
+                let name = pool.name().cloned();
+                let name = name.map_or(PoolName::Main, PoolName::Additional);
+                self.versions.return_to_pool(gateway, name);
+            }
+            return serving;
         }
         self.open_wanted_pool(gateway)
     }

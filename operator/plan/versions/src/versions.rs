@@ -88,6 +88,11 @@ impl Versions {
         self.translation.set_reported_memory(&self.index, reported);
     }
 
+    /// See [`Translation::return_to_pool`].
+    pub fn return_to_pool(&mut self, gateway: &GatewayKey, pool: PoolName) {
+        self.translation.return_to_pool(gateway, pool);
+    }
+
     /// See [`Translation::admit_all_sizes`].
     pub fn admit_all_sizes(&mut self) {
         self.translation.admit_all_sizes();

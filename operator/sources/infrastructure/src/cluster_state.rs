@@ -332,8 +332,10 @@ impl ClusterState {
         }
         let resolved = self.with_permitted_shards(service, desired);
         let barred = self.barred_shards(service, desired);
+        // A Service that has its pool will never get the barred shards, so no move waits for them.
         depends_on_leaving(&resolved, self.shards.by_id())
-            || desired.shards.iter().any(|shard| barred.contains(shard))
+            || (desired.shards.iter().any(|shard| barred.contains(shard))
+                && self.has_former_pool(service, desired))
     }
 
     /// Returns the observed state for the Gateway's status; `None` if the Gateway was not set.
@@ -401,6 +403,7 @@ impl ClusterState {
             addresses,
             problem,
             pool,
+            exists: current.is_some(),
             endpoint_shards: is_written.then_some(shards),
             is_untried,
         })

@@ -19,6 +19,8 @@ pub struct ObservedService {
     /// Whether a new leader has yet to try a write. The problem that the previous one has reported
     /// may still hold.
     pub is_untried: bool,
+    /// Whether the Service exists and is not being deleted.
+    pub exists: bool,
 }
 
 /// An entry of a Gateway's `status.addresses`.

@@ -220,6 +220,7 @@ impl Exposure {
     }
 
     /// Whether the pool asks for another kind of load balancer, which is like a move of all its Gateways.
+    /// Edits of its annotations are routine, and get only a note.
     fn gets_other_balancer(&self, new: &Self) -> bool {
         let both = self.pool_service.as_ref().zip(new.pool_service.as_ref());
         self.are_settings_known
@@ -227,7 +228,6 @@ impl Exposure {
             && both.is_some_and(|(old, new)| {
                 old.service_type() != new.service_type()
                     || old.load_balancer_class != new.load_balancer_class
-                    || old.annotations != new.annotations
             })
     }
 

@@ -89,10 +89,13 @@ impl Translation {
         let is_admitted = self
             .quotas
             .refresh(view, &QuotaObject::Gateway(key.clone()));
-        let served = match &self.committed_gateways {
+        let mut served = match &self.committed_gateways {
             Some(committed) => committed.get(key).cloned(),
             None => self.served_as(key),
         };
+        if let Some((served, pool)) = served.as_mut().zip(self.returned_gateways.remove(key)) {
+            served.pool = Some(pool);
+        }
         let mut cache = std::mem::take(&mut self.cache);
         let none = ListenerSets::default();
         let sets = self

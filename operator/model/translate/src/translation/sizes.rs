@@ -80,7 +80,7 @@ impl Sizes {
 
 impl Translation {
     /// Sets the memory that the shards of each pool have reported; `None` if they have no limit. It
-    /// applies to the pools whose ShardPool has none.
+    /// applies to the pools whose ShardPool has none, and in a folder also if it is smaller.
     pub fn set_reported_memory(&mut self, view: &Index, reported: BTreeMap<PoolName, Option<u64>>) {
         self.sizes.memory.reported = reported;
         self.update_memory(view);
@@ -177,7 +177,7 @@ impl Translation {
         (!excesses.is_empty()).then(|| {
             format!(
                 "{}; served objects stay, but new and larger ones are refused; delete or simplify some, or give the shards \
-                 of {} more than {} (spec.resources.limits.memory of the ShardPool; without that field, --memory-mib-max)",
+                 of {} more than {} (spec.resources.limits.memory of the ShardPool; --memory-mib-max without that field or a cluster)",
                 excesses.join(", and "),
                 self.pools_with(tenant, memory),
                 mib(bytes)

@@ -58,6 +58,20 @@ impl Translation {
     /// Sets how the committed Gateways are served. Translate all Gateways next.
     pub fn restore_served(&mut self, committed: BTreeMap<GatewayKey, crate::ServedAs>) {
         self.committed_gateways = Some(committed);
+        self.returned_gateways.clear();
+    }
+
+    /// Sets the pool in which a Gateway stays after its move was undone. The next update translates
+    /// it for that pool.
+    pub fn return_to_pool(&mut self, key: &GatewayKey, pool: api::PoolName) {
+        if self.pool(key).is_some_and(|current| *current != pool) {
+            self.returned_gateways.insert(key.clone(), pool);
+        }
+    }
+
+    /// Whether [`Translation::return_to_pool`] needs an update.
+    pub fn has_returned_gateways(&self) -> bool {
+        !self.returned_gateways.is_empty()
     }
 
     /// How a Gateway is served; `None` if it is not.

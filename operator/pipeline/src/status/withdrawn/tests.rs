@@ -49,7 +49,9 @@ fn only_a_status_that_is_still_ours_is_withdrawn() {
     let web = Kind::Gateway.object("team", "web");
     for (class, last, was_set, is_withdrawn) in [
         ("missing", green(1, ours), true, true),
-        ("missing", green(2, ours), false, true),
+        ("missing", green(1, ours), false, true),
+        ("missing", green(2, ours), true, false),
+        ("missing", green(2, ours), false, false),
         ("missing", green(1, theirs), false, false),
         ("other", green(1, ours), true, true),
         ("other", green(2, ours), true, false),

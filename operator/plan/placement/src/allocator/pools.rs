@@ -80,7 +80,7 @@ impl Allocator {
     }
 
     /// The pool that still gets the clients of a Gateway which counts for another one.
-    pub fn former_pool(&self, gateway: &GatewayKey) -> Option<PoolNumber> {
+    pub fn serving_pool(&self, gateway: &GatewayKey) -> Option<PoolNumber> {
         let allocation = self.unreleased(gateway)?;
         let mut pools = allocation.shards.iter().map(|shard| shard.pool());
         pools.find(|pool| *pool != allocation.pool)

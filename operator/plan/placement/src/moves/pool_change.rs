@@ -54,6 +54,6 @@ impl Settings {
     pub(super) fn needs_service(&self, gateway: &GatewayKey, allocator: &Allocator) -> bool {
         self.waits_for_endpoints
             && !allocator.is_member(gateway)
-            && allocator.former_pool(gateway).is_some()
+            && allocator.serving_pool(gateway).is_some()
     }
 }

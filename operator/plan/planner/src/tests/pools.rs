@@ -224,6 +224,34 @@ fn a_gateway_stops_waiting_for_a_pool_that_it_no_longer_wants_or_may_use() {
 }
 
 #[test]
+fn an_undone_move_is_translated_for_the_pool_that_serves_it() {
+    let mut world = with_changed_class();
+    run(&mut world, &[0]);
+    world.change(events(&class("internal", "intrnal")));
+    assert!(world.planner.translation().has_returned_gateways());
+    world.change(Vec::new());
+    let translation = world.planner.translation();
+    assert_eq!(translation.pool(&key("web")), Some(&api::PoolName::Main));
+    assert!(!translation.has_returned_gateways());
+    world.change(events(&class("internal", "internal")));
+    run_with_services_of(&mut world, 1);
+    assert_eq!(placement(&world, "web").unwrap().shards[0], ShardId(1000));
+}
+
+#[test]
+fn a_destination_that_never_serves_does_not_stall_the_old_pool() {
+    let mut world = with_changed_class();
+    run(&mut world, &[0]);
+    let planner = &world.planner;
+    let is_moving = |pool| {
+        planner
+            .moves
+            .is_moving_in(PoolNumber(pool), planner.allocator())
+    };
+    assert_eq!([0, 1].map(is_moving), [false, true]);
+}
+
+#[test]
 fn the_removal_of_a_gateway_needs_no_shard_if_none_of_them_runs() {
     let mut world = World::new(&pool("default", 2));
     restart_in_cluster(&mut world, &(two_pools() + &gateway_of("web", "internal")));

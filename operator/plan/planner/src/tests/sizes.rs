@@ -401,6 +401,16 @@ fn the_limit_follows_from_the_shard_pool_also_without_a_cluster() {
 }
 
 #[test]
+fn in_a_folder_a_shard_pool_cannot_promise_more_than_its_shards_report() {
+    let spec = json!({"resources": {"limits": {"memory": "1Gi"}}});
+    let mut shop = Shop::with_memory(SMALL_MIB);
+    shop.apply([ours("ShardPool", "shardway-system/default", spec)]);
+    shop.apply(sites(&["a/r1", "a/r2", "a/r3", "b/r4", "b/r5"]));
+    assert_eq!(shop.served(), "a/r1 a/r2 a/r3 b/r4");
+    shop.assert_leaders_agree(SMALL_MIB);
+}
+
+#[test]
 fn a_draft_gets_the_same_answer() {
     let shop = above_its_limit();
     let is_refused = |name: &str, size: usize| {

@@ -1,8 +1,9 @@
 //! Keeps the shards of a pool out of a Service that still has the settings of another pool.
 //! Otherwise, a public load balancer could lead to an internal pool.
 //!
-//! The planner moves a Gateway only after its Service. But a Gateway that is placed as a new one can
-//! find a Service from an earlier class, and a class can change again during a move.
+//! In a move, the new shards serve first, then the Service changes, and then the slices. But a
+//! Gateway that is placed as a new one can find a Service from an earlier class, and a move that is
+//! undone has leaving shards in a pool that its Service never had.
 
 use std::borrow::Cow;
 
@@ -43,7 +44,7 @@ impl ClusterState {
                 .any(|slice| is_own(&slice.metadata) && !slice.endpoints.is_empty())
     }
 
-    /// The desired shards that must not be added to the slices yet.
+    /// The desired shards that must not be added to the slices: those outside the Service's pool.
     pub(super) fn barred_shards(
         &self,
         service: &ObjectRef,
@@ -53,13 +54,12 @@ impl ClusterState {
         if self.keeps_foreign(service, desired) {
             return shards.collect();
         }
-        if !self.has_former_pool(service, desired) {
-            return Vec::new();
-        }
-        let former = self.services.get(service).and_then(pool_of);
-        shards
-            .filter(|shard| Some(shard.pool()) != former)
-            .collect()
+        let pool = if self.has_former_pool(service, desired) {
+            self.services.get(service).and_then(pool_of)
+        } else {
+            Some(desired.pool)
+        };
+        shards.filter(|shard| Some(shard.pool()) != pool).collect()
     }
 
     /// Returns `desired` with the shards that its slices can have now. A barred shard stays if the

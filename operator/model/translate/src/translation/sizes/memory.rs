@@ -51,18 +51,24 @@ pub(super) struct PoolMemory {
 }
 
 impl PoolMemory {
-    /// Reads the ShardPools. Their limit comes before the reports, because each replica knows it
-    /// from its start. Returns whether the memory of a pool has changed. Cost: O(pools × classes).
+    /// Reads the ShardPools. In a cluster, their limit comes before the reports, because each
+    /// replica knows it from its start. In a folder it does not limit the shards, so the smaller one
+    /// applies. Returns whether the memory of a pool has changed. Cost: O(pools × classes).
     pub(super) fn update(&mut self, view: &Index, settings: &Settings) -> bool {
         self.main_name = main_pool(view, settings).name.to_string();
         let additional = additional_pools(view, settings)
             .map(|pool| PoolName::Additional(pool.meta.name.as_str().into()));
         let pools = additional.chain([PoolName::Main]).map(|pool| {
-            let declared = declared_bytes(view, settings, &pool).map(Some);
-            let memory = match declared.or_else(|| self.reported.get(&pool).copied()) {
-                Some(Some(bytes)) => Memory::Bytes(usize::try_from(bytes).unwrap_or(usize::MAX)),
+            let of_bytes = |bytes: u64| Memory::Bytes(usize::try_from(bytes).unwrap_or(usize::MAX));
+            let reported = match self.reported.get(&pool).copied() {
+                Some(Some(bytes)) => of_bytes(bytes),
                 None if self.has_history => Memory::Awaited,
                 Some(None) | None => Memory::Unlimited,
+            };
+            let memory = match declared_bytes(view, settings, &pool).map(of_bytes) {
+                Some(declared) if settings.pool.is_some() => declared,
+                Some(declared) => declared.min(reported),
+                None => reported,
             };
             (pool, memory)
         });

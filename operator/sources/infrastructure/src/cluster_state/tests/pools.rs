@@ -144,7 +144,8 @@ fn a_service_that_is_being_deleted_gets_no_shard_of_the_next_pool() {
     run.set_service(internal(&[1000], &[]));
     run.settle(&web);
     assert_eq!(listed(&run, &web), [""; 0]);
-    assert_eq!(run.state.observed(&web).unwrap().pool, None);
+    let observed = run.state.observed(&web).unwrap();
+    assert_eq!((observed.pool, observed.exists), (None, false));
 }
 
 #[test]
@@ -178,5 +179,23 @@ fn a_service_loses_its_second_family_only_with_its_policy_or_its_pool() {
         let policy = run.current(&web).spec.unwrap().ip_family_policy;
         assert_eq!(policy.as_deref(), sent, "{before:?} {pool:?}");
         assert_eq!(run.state.plan(Lane::Service, &web), []);
+    }
+}
+
+#[test]
+fn an_undone_move_adds_no_shard_of_the_abandoned_pool_and_can_end() {
+    let (mut run, web) = in_main_pool();
+    // The leaving shards first overlap with the others.
+    for (shards, leaving) in [(&[0, 1000][..], &[][..]), (&[0], &[1000])] {
+        let placed = internal(shards, leaving);
+        run.set_service(DesiredService {
+            shards: placed.shards.clone(),
+            leaving: placed.leaving,
+            ..desired()
+        });
+        run.settle(&web);
+        assert_eq!(listed(&run, &web), ["default-shard-0"]);
+        let observed = run.state.observed(&web).unwrap();
+        assert_eq!(observed.endpoint_shards, Some(placed.shards));
     }
 }
