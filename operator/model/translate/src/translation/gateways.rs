@@ -142,8 +142,12 @@ impl Translation {
             (Some(_), None) => _ = update.removed.insert(key.clone()),
             _ => {}
         }
+        // A new Gateway with invalid settings stays from its second translation on, which is no change.
+        let has_other_permission = |old: &GatewayOutput| {
+            old.stays != new.stays && (old.stays || old.infrastructure.is_some())
+        };
         if new.pool.is_some()
-            && old.is_some_and(|old| old.pool != new.pool || old.stays != new.stays)
+            && old.is_some_and(|old| old.pool != new.pool || has_other_permission(old))
         {
             update.pools.insert(key.clone());
             update.mark_listener_sets(view, key);
