@@ -31,6 +31,7 @@ thread_local! {
 }
 
 /// An empty buffer.
+#[inline(always)] // a call costs as much as its work
 pub(crate) fn take() -> BytesMut {
     let free = FREE.with_borrow_mut(Vec::pop);
     free.unwrap_or_else(|| BytesMut::with_capacity(BUFFER_BYTES))

@@ -35,11 +35,16 @@ impl Throttle {
     }
 
     /// Counts the bytes of a transfer.
-    #[inline]
+    #[inline(always)] // without a budget for bytes, it is one comparison
     pub(crate) fn passed(&mut self, bytes: usize) {
         if let Some(pause) = self.pause.as_mut().filter(|_| bytes > 0) {
-            pause.until = end_of(|account| account.byte_delay(bytes as u64));
+            Self::charge(pause, bytes);
         }
+    }
+
+    #[inline(never)]
+    fn charge(pause: &mut Pause, bytes: usize) {
+        pause.until = end_of(|account| account.byte_delay(bytes as u64));
     }
 
     fn poll_pause(&mut self, cx: &mut Context<'_>) -> Poll<()> {

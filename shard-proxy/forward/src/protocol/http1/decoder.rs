@@ -110,6 +110,7 @@ impl Decoder {
     ///
     /// # Errors
     /// If the chunked coding is malformed or exceeds a limit. Then all further calls return the error too.
+    #[inline(always)] // hops use it too, and as a call it costs each direct client
     pub(crate) fn decode(&mut self, input: &mut BytesMut) -> Result<Decoded, Malformed> {
         let decoded = self.decode_next(input);
         if let Err(error) = decoded {

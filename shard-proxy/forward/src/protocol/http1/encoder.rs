@@ -29,6 +29,7 @@ impl Encoder {
     ///
     /// # Errors
     /// If the body is longer than its head states.
+    #[inline(always)] // hops use it too, and as a call it costs each direct client
     pub(crate) fn encode(
         &mut self,
         frame: Frame<Bytes>,

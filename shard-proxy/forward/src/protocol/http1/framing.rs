@@ -54,6 +54,7 @@ impl Framing {
     ///
     /// # Errors
     /// If the end of the body is not known.
+    #[inline(always)] // hops use it too, and as a call it costs each direct client
     pub(crate) fn of_response(
         headers: &mut Headers,
         version: Version,

@@ -117,6 +117,7 @@ fn is_target(text: &str, uri: &Uri, method: &Method) -> bool {
 ///
 /// # Errors
 /// If it is malformed, or exceeds a limit.
+#[inline(always)] // hops use it too, and as a call it costs each direct client
 pub(crate) fn parse_response(
     input: &mut BytesMut,
     search: &mut Search,
@@ -289,6 +290,7 @@ pub(crate) fn write_request_unchanged(parts: &request::Parts, text: &mut BytesMu
 }
 
 /// Writes the head of a response. `headers` must agree with `length`.
+#[inline(always)] // hops use it too, and as a call it costs each direct client
 pub(crate) fn write_response(parts: &response::Parts, length: Length, text: &mut BytesMut) {
     let spelling = parts.extensions.get::<Spelling>();
     let usual = parts.status.canonical_reason().unwrap_or_default();

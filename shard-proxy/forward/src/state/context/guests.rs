@@ -31,12 +31,14 @@ impl Socket {
     }
 
     /// The guest whose route gets all traffic of the port.
-    #[inline]
+    #[inline(always)] // most Gateways have no guests
     pub(super) fn port_guest(&self) -> Option<Arc<Guest>> {
-        let table = self
-            .gateway
-            .has_guests()
-            .then(|| self.gateway.table.load())?;
+        self.gateway.has_guests().then(|| self.find_port_guest())?
+    }
+
+    #[inline(never)]
+    fn find_port_guest(&self) -> Option<Arc<Guest>> {
+        let table = self.gateway.table.load();
         let rule = match self.protocol {
             SocketProtocol::Tcp => {
                 table.stream_rule(&self.gateway.tcp_listener(self.listener_port)?, "")

@@ -104,6 +104,7 @@ impl OpenConnection {
     ///
     /// # Errors
     /// If the shard, the tenant or the client already has too many.
+    #[inline(always)] // hops use it too, and as a call it costs each direct client
     pub(crate) fn admit(
         worker: &Rc<Worker>,
         socket: &Rc<Socket>,
