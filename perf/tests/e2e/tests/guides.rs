@@ -170,8 +170,10 @@ fn each_example_has_a_test() {
     for name in names_in("api/examples") {
         let page = format!("api/examples/{name}/README.md");
         let is_example = root().join("api/examples").join(&name).is_dir();
-        let has_test =
-            PAGES.contains(&page.as_str()) || tables.contains(&format!("Up::start({name:?})"));
+        let is_started = ["start", "start_at_with_flags"]
+            .iter()
+            .any(|start| tables.contains(&format!("Up::{start}({name:?}")));
+        let has_test = PAGES.contains(&page.as_str()) || is_started;
         assert!(!is_example || has_test, "add {page} to the guides");
     }
 }
