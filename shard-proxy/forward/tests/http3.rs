@@ -71,6 +71,15 @@ impl Site {
         self.connect_from(&self.endpoint()).await
     }
 
+    /// Connects a client that takes only 1,000 bytes of a stream until it reads them.
+    async fn connect_with_small_window(&self) -> Client {
+        let mut config = client_config(&self.servers, None);
+        let mut transport = quinn::TransportConfig::default();
+        transport.stream_receive_window(1000_u32.into());
+        config.transport_config(transport.into());
+        self.connect_from(&endpoint(config)).await
+    }
+
     async fn connect_from(&self, endpoint: &Endpoint) -> Client {
         Client::connect(endpoint, self.shard.address, "a.test")
             .await
@@ -252,11 +261,7 @@ fn a_cancelled_request_ends_its_connection_to_the_backend() {
 fn a_stream_that_is_not_read_ends_and_delays_no_other() {
     let site = Site::with(|config| config.client_idle_timeout = Duration::from_secs(1));
     block_on(async {
-        let mut config = client_config(&site.servers, None);
-        let mut transport = quinn::TransportConfig::default();
-        transport.stream_receive_window(1000_u32.into());
-        config.transport_config(transport.into());
-        let client = site.connect_from(&endpoint(config)).await;
+        let client = site.connect_with_small_window().await;
         let mut unread = client.begin("GET", "/3000").await.unwrap();
         unread.finish().await.unwrap();
         assert_eq!(*client.get("/900").await.unwrap().body(), content(900));

@@ -9,7 +9,7 @@ use quinn::ConnectionError;
 use super::ends::{LARGE, begin_download};
 use super::frames::{GET, head, open, response};
 use super::{Site, content};
-use crate::support::http3::{Client, client_config, endpoint, request_until_goaway, rest, soon};
+use crate::support::http3::{Client, request_until_goaway, rest, soon};
 use crate::support::nat::Nat;
 use crate::support::{block_on, until};
 
@@ -116,11 +116,7 @@ fn a_response_that_breaks_off_keeps_its_status_and_its_bytes() {
 fn a_client_that_takes_no_bytes_gets_the_reset_too() {
     let site = Site::new();
     block_on(async {
-        let mut config = client_config(&site.servers, None);
-        let mut transport = quinn::TransportConfig::default();
-        transport.stream_receive_window(1000_u32.into());
-        config.transport_config(transport.into());
-        let client = site.connect_from(&endpoint(config)).await;
+        let client = site.connect_with_small_window().await;
         let mut stream = client.begin("GET", "/3000/broken").await.unwrap();
         stream.finish().await.unwrap();
         until(|| client.quic.stats().frame_rx.reset_stream == 1).await;
