@@ -358,6 +358,7 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
     if let Some(settings) = config.ingress.settings(config.placeholders.is_some()) {
         planner
             .versions_mut()
+            .environment()
             .serve_ingresses(settings, crate::parallel::run);
     }
     planner.set_secret_seed(rand::random());

@@ -10,6 +10,7 @@ use operator_distribute::LostShard;
 use operator_infrastructure::Served;
 use operator_objects::Batch;
 use operator_planner::{Holders, Location};
+use operator_versions::Input;
 
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
@@ -150,13 +151,9 @@ impl Pipeline {
             self.admission.adopted.clear();
         } else if !is_gathering {
             // One shard that returns after a long time says nothing about this state.
-            let step = (lost.len() > connected).then(|| {
-                let committed = self.state.snapshot_copy();
-                self.planner.plan_step(&committed, |versions| {
-                    versions.release_moved_requests(&committed)
-                })
-            });
-            if let Some(step) = step.flatten() {
+            if lost.len() > connected
+                && let Some(step) = self.plan(Input::OldCopy)
+            {
                 self.commit_step(step).await;
                 self.advance_versions().await;
             }

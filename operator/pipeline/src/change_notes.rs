@@ -1,5 +1,7 @@
 //! How the objects of a batch have changed, and who has changed them. [pure]
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use api::{ObjectKey, Timestamp};
 use api_snapshot::{ChangeNote, Origin};
 use operator_objects::Batch;
@@ -11,21 +13,45 @@ const AGE_SECONDS_MAX: i64 = 30;
 /// The API server has the same limit.
 const AUTHOR_BYTES_MAX: usize = 128;
 
-/// One note for each object that the history lists.
-pub(crate) fn of(batch: &Batch, now: Timestamp) -> Vec<ChangeNote> {
-    let objects = batch.changed.iter().take(Origin::OBJECTS_MAX);
-    objects.map(|object| note(batch, object, now)).collect()
+/// A note for each object with an event. Which of them the history lists is known only after the
+/// events are consumed.
+pub(crate) fn of(batch: &Batch, now: Timestamp) -> BTreeMap<ObjectKey, ChangeNote> {
+    let added: BTreeSet<_> = batch.added.iter().collect();
+    let events = batch
+        .events
+        .iter()
+        .filter(|event| !matches!(event, Event::Forget(_)));
+    let mut notes = BTreeMap::new();
+    for event in events {
+        let key = event.key();
+        // A rejection keeps the note of the last valid version.
+        if !(matches!(event, Event::Reject(_)) && notes.contains_key(&key)) {
+            let note = note(event, added.contains(&key), now);
+            notes.insert(key, note);
+        }
+    }
+    notes
 }
 
-fn note(batch: &Batch, object: &ObjectKey, now: Timestamp) -> ChangeNote {
+/// The notes of the objects that the history lists.
+pub(crate) fn first(
+    objects: &[ObjectKey],
+    notes: &BTreeMap<ObjectKey, ChangeNote>,
+) -> Vec<ChangeNote> {
+    let plain = ChangeNote {
+        mark: '~',
+        author: None,
+    };
+    let listed = objects.iter().take(Origin::OBJECTS_MAX);
+    listed
+        .map(|object| notes.get(object).unwrap_or(&plain).clone())
+        .collect()
+}
+
+fn note(last: &Event, is_added: bool, now: Timestamp) -> ChangeNote {
     let is_recent = |at: Timestamp| now.0 - at.0 <= AGE_SECONDS_MAX;
-    let last = batch.events.iter().rev().find(|event| match event {
-        Event::Apply(applied) => applied.meta().name == object.name && applied.key() == *object,
-        Event::Delete(key) => key == object,
-        Event::Reject(_) | Event::Forget(_) => false,
-    });
     let meta = match last {
-        Some(Event::Apply(applied)) => Some(applied.meta()),
+        Event::Apply(applied) => Some(applied.meta()),
         _ => None,
     };
     let changed_by = meta.and_then(|meta| meta.changed_by.as_ref());
@@ -35,9 +61,9 @@ fn note(batch: &Batch, object: &ObjectKey, now: Timestamp) -> ChangeNote {
     });
     // Only a folder reports which objects are new, and only an API server records managers.
     let is_first = |meta: &Meta| meta.generation <= 1 && is_recent(meta.created_at);
-    let is_new = batch.added.contains(object) || author.is_some() && meta.is_some_and(is_first);
+    let is_new = is_added || author.is_some() && meta.is_some_and(is_first);
     let mark = match last {
-        Some(Event::Delete(_)) => '-',
+        Event::Delete(_) => '-',
         _ if is_new => '+',
         _ => '~',
     };
@@ -79,7 +105,7 @@ mod tests {
             events,
             ..Batch::default()
         };
-        let notes = of(&batch, Timestamp(1000));
+        let notes = first(&batch.changed, &of(&batch, Timestamp(1000)));
         let notes = Vec::from_iter(notes.iter().map(|of| (of.mark, of.author.as_deref())));
         assert_eq!(
             notes,

@@ -64,7 +64,7 @@ impl Pipeline {
         }
         self.publish_services();
         // Gateways that cannot be read are not among the published ones, and must keep their Services.
-        let (unreadable, _) = self.planner.versions().unreadable_objects();
+        let (unreadable, _) = self.planner.versions().kept().unreadable_objects();
         if unreadable == 0
             && let Some(services) = &mut self.services
         {

@@ -1,5 +1,7 @@
 //! Gives the large changes their turns.
 
+use operator_versions::Input;
+
 use crate::pipeline::Pipeline;
 use crate::proposer::Cause;
 
@@ -11,9 +13,10 @@ impl Pipeline {
     /// Translates one turn, and commits the large changes that end. Call it between any two other
     /// steps, so that neither starves.
     pub(crate) async fn continue_large_changes(&mut self) {
-        if self.has_large_changes() && !self.proposer.needs_resync() {
-            let translated = self.planner.versions_mut().take_turn();
-            let change = self.planner.change(&self.state.snapshot_copy(), translated);
+        if self.has_large_changes()
+            && !self.proposer.needs_resync()
+            && let Some(change) = self.plan(Input::Turn)
+        {
             self.commit_change(change, Cause::internal("a change of many routes"))
                 .await;
         }

@@ -31,7 +31,10 @@ impl Pipeline {
             .await;
         self.publish_problems(&batch);
         if source.reads_by_name() {
-            self.planner.versions_mut().enable_reads_by_name();
+            self.planner
+                .versions_mut()
+                .environment()
+                .enable_reads_by_name();
         }
         self.planner.versions_mut().load(batch.events);
         if source.reads_by_name() {
@@ -73,8 +76,8 @@ impl Pipeline {
     /// Applies changes without a proposal.
     pub(crate) fn follow(&mut self, batch: Batch) {
         self.publish_problems(&batch);
-        self.planner.versions_mut().translate(batch.events);
-        self.references_changed |= self.planner.versions_mut().take_named_objects_changed();
+        let mut references = self.planner.versions_mut().follow(batch.events);
+        self.references.append(&mut references);
         self.publish_counts();
     }
 
@@ -213,12 +216,12 @@ impl Pipeline {
     /// Proposes the difference between all objects and the committed state.
     pub(crate) async fn reconcile(&mut self) {
         self.set_time();
-        self.references_changed = true;
+        self.references.has_other_changes = true;
         self.postponed_causes = PostponedCauses::default();
         let change = self
             .planner
             .reconcile(&self.state.snapshot_copy(), &self.unread);
-        let (gateways, routes) = self.planner.versions().unreadable_objects();
+        let (gateways, routes) = self.planner.versions().kept().unreadable_objects();
         if (gateways, routes) != (0, 0) {
             tracing::warn!(
                 gateways,

@@ -6,14 +6,15 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::{GatewayKey, Kind, ObjectKey, ShardId, TenantDirectory};
 use api_pool::Sizing;
-use api_snapshot::{Level, Origin};
+use api_snapshot::Level;
 use api_telemetry::metrics::Source as MetricSource;
 use operator_consensus::{Leadership, Log};
 use operator_distribute::{Distributor, RolloutReport};
 use operator_kubernetes::{ApiServer, StatusWriter};
 use operator_objects::{Batch, Unread};
-use operator_planner::{Intake, Planner};
+use operator_planner::{Change, Intake, Planner};
 use operator_status::Statuses;
+use operator_versions::{FollowUp, Input, Outcome, References};
 use operator_views::{Inspection, Inspections, Objects};
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
@@ -102,8 +103,8 @@ pub struct Pipeline {
     pub(crate) metrics: Arc<Metrics>,
     /// Objects that may exist, but have not been read.
     pub(crate) unread: Unread,
-    /// Objects may refer to other Secrets or ConfigMaps than before.
-    pub(crate) references_changed: bool,
+    /// The Secrets and ConfigMaps that the source has not been told about.
+    pub(crate) references: References,
     pub(crate) backups: Backups,
     /// A user's backup for a new history, if its commit has failed. The next attempt must not begin without it.
     pub(crate) interrupted_backup: Option<api_snapshot::backup::Backup>,
@@ -153,7 +154,7 @@ impl Pipeline {
             change_log: ChangeLog::default(),
             metrics,
             unread: Unread::default(),
-            references_changed: false,
+            references: References::default(),
             backups,
             inspections,
             interrupted_backup: None,
@@ -246,12 +247,10 @@ impl Pipeline {
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
                 Some(inspection) = self.inspections.next() => self.inspect(inspection),
                 _ = ticks.tick() => {
-                    self.planner.versions_mut().compact(&self.state.snapshot_copy(), leads);
+                    self.planner.versions_mut().maintain(&self.state.snapshot_copy(), leads);
                     self.remove_recovered_state();
                     if leads {
                         self.tick().await;
-                    } else {
-                        self.planner.versions_mut().prepare_to_lead();
                     }
                 }
             }
@@ -292,8 +291,11 @@ impl Pipeline {
 
     /// Makes the source read the Secrets and ConfigMaps that the translation refers to.
     async fn read_references(&mut self, source: &mut Source) {
-        let added = self.planner.versions_mut().take_added_secrets();
-        if std::mem::take(&mut self.references_changed) && source.reads_by_name() {
+        let References {
+            added,
+            has_other_changes,
+        } = std::mem::take(&mut self.references);
+        if has_other_changes && source.reads_by_name() {
             source.read_named(&self.planner, false).await;
         } else if let Source::Kube(source, _) = source
             && !added.is_empty()
@@ -326,57 +328,64 @@ impl Pipeline {
     /// Plans and commits the effects of changed objects.
     async fn apply(&mut self, batch: Batch) {
         let had_unread_slices = self.unread.has_any(Kind::EndpointSlice);
-        let unread_changed = self.publish_problems(&batch);
-        let mut changed = batch.changed.iter();
-        let ends_keeping = changed.any(|object| self.planner.versions().keeps_because_of(object));
-        let grants = batch.changed.iter();
-        let grants = grants.filter(|object| Kind::of(object) == Some(Kind::ReferenceGrant));
-        let affected =
-            grants.flat_map(|grant| self.planner.versions().kept_rules_into(&grant.namespace));
-        let affected: BTreeSet<GatewayKey> = affected.collect();
-        if !batch.events.is_empty() {
-            let span = tracing::info_span!("change", objects = batch.changed.len());
-            let traceparent = api_telemetry::trace::traceparent(&span);
-            self.change(batch, &traceparent).instrument(span).await;
+        let has_other_unread = self.publish_problems(&batch);
+        if batch.events.is_empty() && !has_other_unread {
+            return;
         }
-        // An object that could not be read may be readable or deleted now.
-        let keeps_unread =
-            self.planner.versions().keeps_entries() || self.planner.versions().waits_for_unread();
-        if ends_keeping || unread_changed && keeps_unread {
-            self.reconcile().await;
-            self.publish_all_services();
-        } else if !affected.is_empty() {
-            self.replan(affected.into_iter().collect()).await;
+        let span = tracing::info_span!("change", objects = batch.changed.len());
+        let traceparent = api_telemetry::trace::traceparent(&span);
+        let change = self.change(batch, has_other_unread, &traceparent);
+        match change.instrument(span).await {
+            FollowUp::None => {}
+            FollowUp::Replan(gateways) => self.replan(gateways.into_iter().collect()).await,
+            FollowUp::Reconcile => {
+                self.reconcile().await;
+                self.publish_all_services();
+            }
         }
-        if unread_changed && had_unread_slices && !self.proposer.needs_resync() {
+        if has_other_unread && had_unread_slices && !self.proposer.needs_resync() {
             self.update_statuses(routes_without_endpoints(&self.planner));
         }
     }
 
+    /// Plans an input against the committed state, and notes the objects that the source must read.
+    pub(crate) fn plan(&mut self, input: Input<'_>) -> Option<Change> {
+        let mut change = self.planner.apply(&self.state.snapshot_copy(), input)?;
+        self.references.append(&mut change.outcome.references);
+        Some(change)
+    }
+
     /// Plans the changed objects, commits the plan and updates statuses.
-    async fn change(&mut self, mut batch: Batch, traceparent: &str) {
-        batch.events = self
-            .planner
-            .versions_mut()
-            .admit(&self.state.snapshot_copy(), batch.events);
-        let held = Vec::from_iter(
-            batch
-                .changed
-                .extract_if(.., |object| self.planner.versions().is_held(object)),
-        );
-        let (mut notes, seen) = (
+    async fn change(
+        &mut self,
+        mut batch: Batch,
+        has_other_unread: bool,
+        traceparent: &str,
+    ) -> FollowUp {
+        let (mut all_notes, seen) = (
             change_notes::of(&batch, unix_time()),
             Cause::objects(&[]).seen,
         );
         let before = self.planner.translation().large_changes().next_back();
-        let translated = self.planner.versions_mut().translate_fairly(batch.events);
+        let input = Input::Events {
+            events: batch.events,
+            has_other_unread,
+        };
+        let mut change = self.plan(input).unwrap_or_default();
         let newest = self.planner.translation().large_changes().next_back();
         let begun = newest.filter(|_| newest > before);
-        let mut change = self.planner.change(&self.state.snapshot_copy(), translated);
-        for (object, note) in std::mem::take(&mut change.released) {
-            notes.extend((notes.len() < Origin::OBJECTS_MAX).then_some(note));
-            batch.changed.push(object);
+        let Outcome {
+            mut held,
+            switched,
+            follow_up,
+            ..
+        } = std::mem::take(&mut change.outcome);
+        batch.changed.retain(|object| !held.contains(object));
+        for (object, note) in switched {
+            batch.changed.push(object.clone());
+            all_notes.insert(object, note);
         }
+        let mut notes = change_notes::first(&batch.changed, &all_notes);
         let changes_pool = batch.changed.iter().any(is_pool);
         self.postponed_causes.postpone(
             self.planner.translation(),
@@ -392,25 +401,22 @@ impl Pipeline {
             ..Cause::objects(&batch.changed)
         };
         self.metrics.plan_duration.record(cause.seen.elapsed());
-        change.statuses.extend(held);
+        change.statuses.append(&mut held);
         if changes_pool {
             self.raise_level_for_authorizers().await;
         }
         self.commit_change(change, cause).await;
+        follow_up
     }
 
-    pub(crate) async fn commit_change(
-        &mut self,
-        change: operator_planner::Change,
-        cause: Cause<'_>,
-    ) {
+    pub(crate) async fn commit_change(&mut self, change: Change, cause: Cause<'_>) {
         let named = self
             .postponed_causes
             .resume(self.planner.translation(), cause);
         let cause = named
             .as_ref()
             .map_or(cause, |named| named.instead_of(cause));
-        self.references_changed |= self.planner.versions_mut().take_named_objects_changed();
+
         self.mark_services_outdated(change.gateways);
         self.commit(change.plan, cause).await;
         if self.proposer.needs_resync() {
@@ -422,10 +428,11 @@ impl Pipeline {
     }
 
     pub(crate) fn set_time(&mut self) {
-        self.planner.versions_mut().set_time(unix_time());
         self.planner
             .versions_mut()
-            .set_version_clock(self.started.elapsed(), unix_time());
+            .environment()
+            .set_time(unix_time());
+        self.set_clock();
     }
 
     /// Renders the statuses that have waited for a large change.

@@ -5,6 +5,7 @@ use std::io;
 use api::{GatewayKey, ListenerKey, RouteKey};
 use api_snapshot::GatewayEntryKey;
 use operator_distribute::RolloutReport;
+use operator_versions::Input;
 
 use crate::pipeline::Pipeline;
 use crate::ports::probe;
@@ -66,13 +67,12 @@ impl Pipeline {
                         "{} has refused it in revision {}: {}",
                         refusal.shard, refusal.revision, refusal.message
                     );
-                    let step = {
-                        let committed = self.state.snapshot_copy();
-                        self.planner.plan_step(&committed, |versions| {
-                            versions.revert_refused(&committed, &gateway, entry, &cause)
-                        })
+                    let input = Input::Refused {
+                        gateway: &gateway,
+                        entry,
+                        cause: &cause,
                     };
-                    if let Some(step) = step {
+                    if let Some(step) = self.plan(input) {
                         self.commit_step(step).await;
                     }
                 }

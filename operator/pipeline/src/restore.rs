@@ -165,7 +165,7 @@ impl Pipeline {
             let fact = decode("fact", op.value.as_deref().unwrap_or_default());
             if let (Ok(FactKey::Pin(key)), Ok(Fact::Pin(pin, _))) =
                 (decode("fact key", &op.key), fact)
-                && self.planner.versions().lacks_pin(&key, &pin)
+                && self.planner.versions().holds().lacks_pin(&key, &pin)
             {
                 delta.facts.ops.push(op.clone());
                 objects.insert(encode(&key));

@@ -320,7 +320,7 @@ impl GatewayServices {
             }
             self.unread.remove(&gateway);
             // Its object cannot be read, but its committed entries are served: its Service stays as it is.
-            if planner.versions().keeps_gateway(&gateway) {
+            if planner.versions().kept().keeps_gateway(&gateway) {
                 continue;
             }
             let is_member = planner.translation().generated_name(&gateway).is_some();
@@ -426,7 +426,7 @@ impl GatewayServices {
 
     /// Reports which of our classes have Gateways. Cost: O(Gateways).
     pub(crate) fn publish_classes(&self, planner: &Planner) {
-        let (unreadable, _) = planner.versions().unreadable_objects();
+        let (unreadable, _) = planner.versions().kept().unreadable_objects();
         let Some(finalizers) = self.class_finalizers.as_ref().filter(|_| unreadable == 0) else {
             return;
         };

@@ -189,7 +189,7 @@ impl StatusProjector {
             Vec::from_iter(
                 objects
                     .iter()
-                    .filter_map(|object| view.planner.versions().rollback_of(object)),
+                    .filter_map(|object| view.planner.versions().holds().rollback_of(object)),
             )
             .into_iter()
             .filter(|rollback| self.resolving.as_ref() != Some(rollback)),
@@ -338,7 +338,7 @@ impl StatusProjector {
                 || planner.index().ingress(object).is_some()
                 || planner.translation().status(object).is_some()
                 || unread.contains(object)
-                || planner.versions().is_held(object)
+                || planner.versions().holds().is_held(object)
                 || planner.index().rollbacks().contains_key(object)
         };
         let statuses = &mut self.statuses.write();
@@ -415,7 +415,13 @@ impl StatusProjector {
                 let key = GatewayKey::new(&object.namespace, &object.name);
                 let facts = self.gateway_facts(view, &key, object);
                 let mut status = Cow::Borrowed(status);
-                if view.planner.versions().unreadable_routes_of(&key).is_some() {
+                if view
+                    .planner
+                    .versions()
+                    .kept()
+                    .unreadable_routes_of(&key)
+                    .is_some()
+                {
                     let listeners = &mut status.to_mut().listeners;
                     add_unreadable_routes(view, &key, &ListenerOwner::Gateway, listeners);
                 }
@@ -656,7 +662,7 @@ fn add_unreadable_routes(
     owner: &ListenerOwner,
     listeners: &mut [ListenerStatus],
 ) {
-    let Some(routes) = view.planner.versions().unreadable_routes_of(gateway) else {
+    let Some(routes) = view.planner.versions().kept().unreadable_routes_of(gateway) else {
         return;
     };
     for listener in listeners {

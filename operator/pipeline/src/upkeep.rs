@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use operator_planner::{Plan, removals_without_shards};
+use operator_versions::Input;
 
 use crate::pipeline::Pipeline;
 use crate::ports::probe;
@@ -101,7 +102,7 @@ impl Pipeline {
     pub(crate) async fn check_delivery(&mut self) {
         let mut stuck = self.stuck.check(
             self.status.progress.gateways(),
-            |gateway| self.planner.versions().is_on_trial(gateway),
+            |gateway| self.planner.versions().holds().is_on_trial(gateway),
             self.started.elapsed(),
         );
         self.report_ended_pool_moves();
@@ -130,8 +131,7 @@ impl Pipeline {
             return;
         };
         if !self.proposer.needs_resync() {
-            let translated = self.planner.versions_mut().translate_fairly(Vec::new());
-            let change = self.planner.change(&self.state.snapshot_copy(), translated);
+            let change = self.plan(Input::events(Vec::new())).unwrap_or_default();
             self.commit_change(change, Cause::internal(cause)).await;
         }
     }
@@ -182,8 +182,7 @@ impl Pipeline {
             self.replan(gateways.into_iter().collect()).await;
         }
         self.set_time();
-        let translated = self.planner.versions_mut().translate_fairly(Vec::new());
-        let change = self.planner.change(&self.state.snapshot_copy(), translated);
+        let change = self.plan(Input::events(Vec::new())).unwrap_or_default();
         self.commit(change.plan, Cause::internal("certificates expired"))
             .await;
         self.evaluate_health().await;

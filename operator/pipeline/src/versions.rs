@@ -1,6 +1,8 @@
 //! Commits the steps of batches, stages and Rollbacks.
 
-use operator_versions::Step;
+use api_snapshot::Origin;
+use operator_planner::Change;
+use operator_versions::{Clock, Input};
 
 use crate::health::VersionCounts;
 use crate::pipeline::{Pipeline, unix_time};
@@ -21,15 +23,17 @@ impl Pipeline {
                 .is_some_and(|at| at.elapsed() < STOPPING_FOR)
         });
         let reports = self.shard_reports();
-        let versions = self.planner.versions_mut();
-        versions.set_stopping_shards(stopping.map(|view| view.shard).collect());
-        versions.check_versions(self.started.elapsed(), unix_time(), &reports);
+        self.set_clock();
+        self.plan(Input::Reports {
+            reports: &reports,
+            stopping: stopping.map(|view| view.shard).collect(),
+        });
         let mut counts = VersionCounts {
-            stages: self.planner.versions().stage_counts().clone(),
+            stages: self.planner.versions().holds().stage_counts().clone(),
             history_bytes: self.state.snapshot.read().history().bytes(),
             ..VersionCounts::default()
         };
-        for (_, reason) in self.planner.versions().held_objects() {
+        for (_, reason) in self.planner.versions().holds().held_objects() {
             *counts.held.entry(reason).or_default() += 1;
         }
         self.metrics
@@ -40,33 +44,40 @@ impl Pipeline {
             .versions = counts;
     }
 
+    pub(crate) fn set_clock(&mut self) {
+        self.planner.versions_mut().set_clock(Clock {
+            now: self.started.elapsed(),
+            wall_time: unix_time(),
+        });
+    }
+
     pub(crate) async fn advance_versions(&mut self) {
         let mut objects = 0;
         while !self.proposer.needs_resync() {
-            self.planner
-                .versions_mut()
-                .set_version_clock(self.started.elapsed(), unix_time());
-            // `while let` would keep the copy during the commit.
-            let step = self.planner.next_version_step(&self.state.snapshot_copy());
-            let Some(step) = step else { return };
-            objects += step.objects.len();
+            self.set_clock();
+            let Some(step) = self.plan(Input::Step) else {
+                return;
+            };
+            objects += step.outcome.switched.len();
             self.status.is_deferring = objects > OBJECTS_WITH_STATUS_MAX;
             self.commit_step(step).await;
         }
     }
 
-    pub(crate) async fn commit_step(&mut self, step: Step<operator_planner::Change>) {
+    pub(crate) async fn commit_step(&mut self, mut change: Change) {
+        let step = std::mem::take(&mut change.outcome);
+        let (objects, mut notes): (Vec<_>, Vec<_>) = step.switched.into_iter().unzip();
+        notes.truncate(Origin::OBJECTS_MAX);
         if let Some(revision) = step.reverted {
             self.change_log.forget(revision);
         }
         let cause = Cause {
-            notes: &step.notes,
+            notes: &notes,
             description: step.description,
             is_atomic: true,
-            ..Cause::objects(&step.objects)
+            ..Cause::objects(&objects)
         };
-        let gateways = step
-            .change
+        let gateways = change
             .plan
             .delta
             .gateways
@@ -75,7 +86,7 @@ impl Pipeline {
             .map(|delta| delta.gateway.clone())
             .collect();
         self.status.resolving.clone_from(&step.rollback);
-        self.commit_change(step.change, cause).await;
+        self.commit_change(change, cause).await;
         (self.status.is_deferring, self.status.resolving) = (false, None);
         if let Some(rollback) = step.rollback.filter(|_| !self.proposer.needs_resync()) {
             self.status

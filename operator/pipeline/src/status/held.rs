@@ -18,10 +18,13 @@ pub(super) fn with_notice(
 ) -> Option<Value> {
     let Some((live, notice)) = planner
         .versions()
+        .holds()
         .notice(key)
         .filter(|_| planner.index().rejected(key).is_none())
     else {
-        if let (Some(result), Some(status)) = (planner.versions().end_of_hold(key), &mut status) {
+        if let (Some(result), Some(status)) =
+            (planner.versions().holds().end_of_hold(key), &mut status)
+        {
             for condition in condition_lists(status)
                 .into_iter()
                 .flatten()
@@ -120,7 +123,7 @@ impl StatusProjector {
         }
         let rollback = index.rollbacks().get(key)?;
         let generation = rollback.meta.generation;
-        let (notice, is_expiring) = match view.planner.versions().rollback_notice(key) {
+        let (notice, is_expiring) = match view.planner.versions().holds().rollback_notice(key) {
             None => {
                 return refusal(
                     Reason::Pending,
@@ -133,7 +136,7 @@ impl StatusProjector {
             }
             Some(resolved) => resolved,
         };
-        let pinned = Vec::from_iter(view.planner.versions().pinned_by(key));
+        let pinned = Vec::from_iter(view.planner.versions().holds().pinned_by(key));
         let message = match notice.reason {
             Reason::Pinned => format!("{}. Pinned now: {}", notice.message, pinned.len()),
             _ => notice.message,
@@ -161,7 +164,7 @@ impl StatusProjector {
                 generation,
             ),
         });
-        if let Some(ended) = view.planner.versions().ended_pin(key) {
+        if let Some(ended) = view.planner.versions().holds().ended_pin(key) {
             conditions.push(Condition::yes(
                 types::DEGRADED,
                 Reason::PinEnded,

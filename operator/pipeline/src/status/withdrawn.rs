@@ -36,7 +36,7 @@ pub(super) fn withdraw(
     };
     let class = &gateway.class_name;
     let may_be_served =
-        unread.contains(&class_object(class)) || planner.versions().keeps_gateway(key);
+        unread.contains(&class_object(class)) || planner.versions().kept().keeps_gateway(key);
     let Some(last) = statuses.get(object).filter(|_| !may_be_served) else {
         return;
     };

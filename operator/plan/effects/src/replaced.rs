@@ -105,12 +105,9 @@ impl ReplacedEntries {
         }
     }
 
-    /// Forgets the changes of the routes and Gateways of a namespace.
-    pub fn forget(&mut self, namespace: &str) {
-        self.all.retain(|old| match &old.key {
-            GatewayEntryKey::Rule(route, _) => route.namespace.as_str() != namespace,
-            _ => old.gateway.namespace.as_str() != namespace,
-        });
+    /// The number of the current commit. The first one is 1.
+    pub fn commit(&self) -> u64 {
+        self.commit
     }
 
     /// Forgets the changes of these Gateways.
@@ -130,11 +127,13 @@ impl ReplacedEntries {
     }
 
     /// The states that preceded `served`: one with all replaced rules, and one before each of the last
-    /// changes of listeners. Only the Gateways of the `live` state count.
-    pub fn earlier_states(&self, served: &State, live: &State) -> Vec<State> {
+    /// changes of listeners. Only the Gateways of the `live` state count, and only the commits
+    /// `after` the one with this number.
+    pub fn earlier_states(&self, served: &State, live: &State, after: u64) -> Vec<State> {
         let is_listener = |old: &Replaced| matches!(old.key, GatewayEntryKey::Listener(_));
-        let all = self.all.iter();
+        let all = self.all.iter().filter(|old| old.commit > after);
         let commits: BTreeSet<u64> = all
+            .clone()
             .filter(|old| is_listener(old) && live.contains_key(&old.gateway))
             .map(|old| old.commit)
             .collect();
@@ -146,7 +145,7 @@ impl ReplacedEntries {
                 let undone = self.all.iter().rev().take_while(|old| old.commit >= *first);
                 restore(undone, served, live)
             });
-        let rules = self.all.iter().filter(|old| !is_listener(old));
+        let rules = all.filter(|old| !is_listener(old));
         let states = before_listeners.chain([restore(rules, served, live)]);
         states.flatten().collect()
     }

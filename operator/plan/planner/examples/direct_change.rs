@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use api::{Revision, Timestamp};
+use api::Revision;
 use api_snapshot::{Command, Epoch, Level, RoutingSnapshot};
 use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::Event;
@@ -11,6 +11,7 @@ use operator_objects::{Decoded, Unread, decode};
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::{Planner, Settings};
 use operator_scaling::ShardReports;
+use operator_versions::{Clock, Input};
 
 const ROUTES: usize = 1000;
 const CHANGES: usize = 300;
@@ -57,9 +58,12 @@ fn main() {
         let tips = Vec::from_iter(all.map(|(gateway, chain)| (gateway.clone(), chain.tip())));
         apply(&mut committed, Command::Activate(tips));
         let now = Duration::from_secs(number as u64);
-        planner
-            .versions_mut()
-            .check_versions(now, Timestamp(0), &ShardReports::new());
+        planner.versions_mut().set_clock(Clock {
+            now,
+            ..Clock::default()
+        });
+        let (reports, stopping) = (&ShardReports::new(), Default::default());
+        planner.apply(&committed, Input::Reports { reports, stopping });
         // Every second change creates a route.
         let events = route(number + number % 2 * ROUTES, "new");
         direct_change(&mut planner, &mut committed, events);
@@ -69,12 +73,14 @@ fn main() {
 /// The work of a leader from an event to its commit.
 #[inline(never)]
 fn direct_change(planner: &mut Planner, committed: &mut RoutingSnapshot, events: Vec<Event>) {
-    let events = planner.versions_mut().admit(committed, events);
-    let translated = planner.versions_mut().translate(events);
-    let delta = planner.change(committed, translated).plan.delta;
+    let delta = planner
+        .apply(committed, Input::events(events))
+        .unwrap()
+        .plan
+        .delta;
     assert_eq!(delta.gateways.len(), 1);
     apply(committed, Command::Commit(delta));
-    assert!(planner.next_version_step(committed).is_none());
+    assert!(planner.apply(committed, Input::Step).is_none());
 }
 
 fn apply(committed: &mut RoutingSnapshot, command: Command) {

@@ -180,7 +180,7 @@ impl Planner {
         self.adopt_pool(committed, &used_shards, &mut plan);
         self.adopted.extend(adopted);
         if !assumed.is_subset(&self.adopted) {
-            self.versions.retain_assumed(&self.adopted);
+            self.versions.environment().retain_assumed(&self.adopted);
             let rest = self.versions.assumed_served().clone();
             self.versions.assume_served(committed, rest);
         }
@@ -286,7 +286,7 @@ impl Planner {
         if keys.is_empty() {
             return keys;
         }
-        self.versions.retain_assumed(&self.adopted);
+        self.versions.environment().retain_assumed(&self.adopted);
         let mut all = self.versions.assumed_served().clone();
         all.extend(staying.into_iter().filter_map(|(key, pool)| {
             let has_ports = !locations.get(&key)?.bindings.is_empty();

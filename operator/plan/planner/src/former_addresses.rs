@@ -163,7 +163,9 @@ impl Planner {
 
     pub(crate) fn set_former_addresses(&mut self, gateway: &GatewayKey, new: Vec<FormerAddress>) {
         let old = self.former_addresses.remove(gateway).unwrap_or_default();
-        self.versions.replace_former_addresses(gateway, &old, &new);
+        self.versions
+            .environment()
+            .replace_former_addresses(gateway, &old, &new);
         let fronts = new.iter().map(|address| address.front.clone()).collect();
         self.allocator.set_former_fronts(gateway, fronts);
         if !new.is_empty() {
@@ -174,7 +176,9 @@ impl Planner {
     /// Takes over the committed former addresses. The allocator reads them itself.
     pub(crate) fn restore_former_addresses(&mut self, committed: &RoutingSnapshot) {
         for (gateway, old) in std::mem::take(&mut self.former_addresses) {
-            self.versions.replace_former_addresses(&gateway, &old, &[]);
+            self.versions
+                .environment()
+                .replace_former_addresses(&gateway, &old, &[]);
         }
         for (gateway, _) in committed.wholes() {
             if let Some(spec) = committed_gateway(committed, gateway) {
@@ -220,7 +224,7 @@ impl Planner {
             until: Timestamp(since.0 + 1 + time.as_secs().cast_signed()),
         };
         // An object that cannot be read may have an annotation with a longer time.
-        let is_unread = |key| self.versions.keeps_gateway(key);
+        let is_unread = |key| self.versions.kept().keeps_gateway(key);
         let next = match address.phase {
             Phase::Joining if has_arrived() => Phase::Joined,
             Phase::Joined if !has_arrived() => Phase::Joining,

@@ -84,14 +84,14 @@ impl Planner {
         let (gateway, namespace) =
             Some(attachment).filter(|attachment| self.tenancy.guests.exists(attachment))?;
         if let Some(kept) = committed_guest(committed, attachment)
-            .filter(|fact| self.versions.keeps_tenant(&fact.tenant))
+            .filter(|fact| self.versions.kept().keeps_tenant(&fact.tenant))
         {
             return Some(kept.tenant);
         }
         let is_gateway_tenant_unread = || {
-            self.versions.keeps_gateway(gateway)
+            self.versions.kept().keeps_gateway(gateway)
                 && committed_gateway(committed, gateway)
-                    .is_some_and(|spec| self.versions.keeps_tenant(&spec.tenant))
+                    .is_some_and(|spec| self.versions.kept().keeps_tenant(&spec.tenant))
         };
         Some(self.index().tenant_of(namespace)).filter(|tenant| {
             *tenant != self.index().tenant_of(&gateway.namespace) && !is_gateway_tenant_unread()

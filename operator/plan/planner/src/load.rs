@@ -179,7 +179,9 @@ impl Planner {
         let unreported = self.gateways_on_silent_shards(reports);
         let (versions, translation) = (&self.versions, self.versions.translation());
         // The translation does not know the backends of a Gateway that cannot be read.
-        let is_unknown = unreported.iter().any(|key| versions.keeps_gateway(key));
+        let is_unknown = unreported
+            .iter()
+            .any(|key| versions.kept().keeps_gateway(key));
         let is_reported = |backend: &BackendKey| {
             unreported.is_empty()
                 || !is_unknown

@@ -294,7 +294,7 @@ impl Planner {
 
     fn tenant_of_part(&self, committed: &RoutingSnapshot, part: &GatewayKey) -> TenantId {
         let tenant = committed_gateway(committed, part).map(|spec| spec.tenant);
-        let kept = tenant.filter(|tenant| self.versions.keeps_tenant(tenant));
+        let kept = tenant.filter(|tenant| self.versions.kept().keeps_tenant(tenant));
         kept.unwrap_or_else(|| self.index().tenant_of(&part.namespace))
     }
 
@@ -332,7 +332,7 @@ impl Planner {
         let Some(spec) = spec else {
             return;
         };
-        let is_kept = !is_wanted || self.versions.keeps_tenant(&spec.tenant);
+        let is_kept = !is_wanted || self.versions.kept().keeps_tenant(&spec.tenant);
         if !is_kept || self.allocator.shards(part).is_none() {
             let request = Request {
                 tier: TenantSettings::of(self.index(), &spec.tenant).tier(),

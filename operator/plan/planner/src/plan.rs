@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use api::{GatewayKey, ObjectKey};
-use api_snapshot::{ChangeNote, Delta, Fact, FactKey, RoutingSnapshot};
+use api_snapshot::{Delta, Fact, FactKey, RoutingSnapshot};
+use operator_versions::Outcome;
 
 use crate::delta;
 
@@ -26,8 +27,8 @@ pub struct Change {
     pub statuses: BTreeSet<ObjectKey>,
     /// Gateways whose Service, address or references to Secrets and ConfigMaps may have changed.
     pub gateways: BTreeSet<GatewayKey>,
-    /// The held objects whose live versions the plan commits because they cannot wait.
-    pub released: Vec<(ObjectKey, ChangeNote)>,
+    /// What the history and the source must learn.
+    pub outcome: Outcome,
 }
 
 impl Plan {

@@ -16,8 +16,9 @@ use api_snapshot::{
 use operator_index::Index;
 use operator_placement::{AddressMode, Allocator, MoveSettings, Moves};
 use operator_translate::{Changes, GatewayChange, Translation};
+
 use operator_versions::{
-    KeptFacts, Step, Translated, Update, Versions, committed_gateway, committed_listener,
+    Input, KeptFacts, Update, Versions, committed_gateway, committed_listener,
 };
 
 use crate::delta;
@@ -123,7 +124,8 @@ impl Planner {
         &self.versions
     }
 
-    /// As [`Planner::versions`], to pass on the events of the source.
+    /// As [`Planner::versions`], for what needs no plan: the first objects, the changes that a
+    /// follower reads, and the time.
     pub fn versions_mut(&mut self) -> &mut Versions {
         &mut self.versions
     }
@@ -148,55 +150,52 @@ impl Planner {
         &self.excluded
     }
 
-    /// Plans the effects of translated changes. Cost: O(changed entries).
-    pub fn change(&mut self, committed: &RoutingSnapshot, translated: Translated) -> Change {
-        let update = self.versions.review(committed, translated);
-        self.plan_update(committed, update)
+    /// Plans all effects of an input. Commit the change before the next call. Returns `None` if the
+    /// input causes no step. Events cost O(changed entries).
+    pub fn apply(&mut self, committed: &RoutingSnapshot, input: Input<'_>) -> Option<Change> {
+        let unread = match input {
+            Input::Reconcile(unread) => Some(unread),
+            _ => None,
+        };
+        let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
+        let mut update = self.versions.apply(committed, input, &shards_of)?;
+        self.tenancy.changed = std::mem::take(&mut update.tenants);
+        let plan = match unread {
+            Some(unread) => self.plan_all(committed, unread, &mut update),
+            None => {
+                let mut plan = self.plan(committed, &update.changes, &update.recreated);
+                self.put_tenants(committed, &mut plan);
+                plan
+            }
+        };
+        Some(self.complete(committed, plan, update))
     }
 
-    /// The next plan for held objects. Commit each one before the next call. Without held objects, it costs O(1).
-    pub fn next_version_step(&mut self, committed: &RoutingSnapshot) -> Option<Step<Change>> {
-        let step = self
-            .versions
-            .next_step(committed, &|gateway| self.allocator.shards(gateway))?;
-        Some(step.map(|update| self.plan_update(committed, update)))
-    }
-
-    /// Plans a change that [`Versions`] decides on for another cause than an event, if it decides on one.
-    pub fn plan_step(
-        &mut self,
-        committed: &RoutingSnapshot,
-        decide: impl FnOnce(&mut Versions) -> Option<Step>,
-    ) -> Option<Step<Change>> {
-        Some(decide(&mut self.versions)?.map(|update| self.plan_update(committed, update)))
-    }
-
-    fn plan_update(&mut self, committed: &RoutingSnapshot, update: Update) -> Change {
-        let mut plan = self.plan(committed, &update.changes, &update.recreated);
-        self.put_tenants(committed, &mut plan);
-        self.complete(committed, plan, update)
-    }
-
-    pub(crate) fn complete(
+    /// Adds the specs, pins and stages of an update to its plan.
+    fn complete(
         &mut self,
         committed: &RoutingSnapshot,
         mut plan: Plan,
         mut update: Update,
     ) -> Change {
-        let mut statuses = update.changes.statuses;
-        statuses.append(
-            &mut self
-                .versions
-                .complete(committed, &mut plan.delta, &|gateway| {
-                    self.allocator.shards(gateway)
-                }),
-        );
+        let delta = &mut plan.delta;
+        delta.specs = update.delta.specs;
+        delta.facts.ops.append(&mut update.delta.facts.ops);
+        delta
+            .origin
+            .tenants
+            .append(&mut update.delta.origin.tenants);
+        if let Some(stage) = update.stage {
+            let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
+            self.versions
+                .begin_stage(committed, stage, delta, &shards_of);
+        }
         plan.unreferenced.append(&mut update.unreferenced);
         Change {
             plan,
-            statuses,
+            statuses: update.changes.statuses,
             gateways: update.gateways,
-            released: update.released,
+            outcome: update.outcome,
         }
     }
 
@@ -233,7 +232,7 @@ impl Planner {
             let needs_all = has_excluded
                 || changes_udp_ports
                 || recreated.contains(gateway)
-                || changes_listeners && self.versions.has_kept_hostnames(gateway);
+                || changes_listeners && self.versions.kept().has_kept_hostnames(gateway);
             if needs_all && !self.translation().is_withheld(gateway) {
                 self.put_all_entries(committed, gateway, &mut plan);
             } else if needs_all && changes_listeners {
@@ -246,7 +245,7 @@ impl Planner {
                     GatewayEntryKey::Rule(..) | GatewayEntryKey::Policy(..) => Cow::Borrowed(op),
                     _ => {
                         let mut op = op.clone();
-                        self.versions.keep_listeners(
+                        self.versions.kept().keep_listeners(
                             committed,
                             gateway,
                             std::slice::from_mut(&mut op),
@@ -377,6 +376,7 @@ impl Planner {
         let excluded = self.excluded.of(gateway);
         let mut entries = delta::servable_entries(self.versions.translation(), gateway, &excluded);
         self.versions
+            .kept()
             .add_kept_entries(committed, gateway, &excluded, &mut entries);
         delta::remove_excluded_http3(&mut entries, &excluded);
         self.add_former_addresses(gateway, entries.get_mut(&GatewayEntryKey::Gateway));
@@ -402,7 +402,7 @@ impl Planner {
                 .is_some();
         let kept = match is_placed && before.keys().all(|port| ports.contains(port)) {
             true => Vec::new(),
-            false => self.versions.kept_listeners(committed, gateway),
+            false => self.versions.kept().kept_listeners(committed, gateway),
         };
         let pool = self.permitted_pool(gateway);
         let request = delta::placement_request(
@@ -487,7 +487,7 @@ impl Planner {
             .all(|fact| matches!(fact, FactKey::GatewaySecret(_)))
         {
             true => KeptFacts::default(),
-            false => self.versions.kept_facts(committed),
+            false => self.versions.kept().kept_facts(committed),
         };
         let due = due.into_iter();
         let unreferenced: BTreeSet<FactKey> = due
@@ -660,10 +660,10 @@ impl Planner {
         self.restore_former_addresses(committed);
         self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
-        self.versions.retain_assumed(&self.adopted);
+        self.versions.environment().retain_assumed(&self.adopted);
         self.versions.restore(committed);
         if !self.adopted.is_empty() {
-            self.versions.admit_all_sizes();
+            self.versions.environment().admit_all_sizes();
         }
         self.gc = FactGc::default();
         self.shard_zones = ShardZones::default();

@@ -49,7 +49,7 @@ impl Planner {
     }
 
     pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
-        self.versions.needs_secret(&gateway.whole())
+        self.versions.kept().needs_secret(&gateway.whole())
             && (!gateway.is_part() || self.allocator.shards(gateway).is_some())
     }
 
@@ -64,7 +64,7 @@ impl Planner {
         plan: &mut Plan,
     ) {
         if !self.versions.translation().needs_any_secret() && self.sharded_fronts.is_empty() {
-            if !self.versions.keeps_entries() {
+            if !self.versions.kept().keeps_entries() {
                 delta::remove_fact(committed, &mut plan.delta.facts, &FactKey::Peers);
             }
             return;

@@ -44,7 +44,7 @@ impl Planner {
             if let Some(pool) = self.pool(serving.unwrap_or(current)) {
                 let name = pool.name().cloned();
                 let name = name.map_or(PoolName::Main, PoolName::Additional);
-                self.versions.return_to_pool(gateway, name);
+                self.versions.environment().return_to_pool(gateway, name);
             }
             return serving;
         }

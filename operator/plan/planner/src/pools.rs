@@ -42,7 +42,7 @@ impl Planner {
 
     /// Sets the settings of the main pool. They take effect with the next [`Planner::plan_pool`].
     pub fn set_main_sizing(&mut self, sizing: Sizing) {
-        self.versions.set_rollout(sizing.rollout);
+        self.versions.environment().set_rollout(sizing.rollout);
         self.set_sizing_of(PoolNumber::MAIN, sizing);
     }
 
@@ -201,7 +201,7 @@ impl Planner {
                 && pool.is_some_and(|pool| dead.contains(&pool))
                 && self.translation().stays_in_pool(gateway)
             {
-                self.versions.forget_served(gateway);
+                self.versions.environment().forget_served(gateway);
             }
         }
     }
@@ -214,7 +214,7 @@ impl Planner {
         };
         let pools = self.pools.open.iter().filter(|(_, pool)| is_staged(pool));
         let pools = pools.filter_map(|(number, _)| self.allocator.pool(*number));
-        let staged = self.versions.staged_tenants_mut();
+        let staged = self.versions.environment().staged_tenants();
         staged.retain(|tenant| {
             pools
                 .clone()

@@ -7,6 +7,7 @@ use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, view};
 use operator_objects::Unread;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
+use operator_versions::{Input, Update};
 
 use crate::plan::{Change, Plan};
 use crate::planner::Planner;
@@ -16,7 +17,17 @@ impl Planner {
     /// Plans the difference between all objects and the committed state. Objects that are rejected or unread stay as they are
     /// committed. Cost: O(committed entries).
     pub fn reconcile(&mut self, committed: &RoutingSnapshot, unread: &Unread) -> Change {
-        let mut update = self.versions.review_all(committed, unread);
+        self.apply(committed, Input::Reconcile(unread))
+            .unwrap_or_default()
+    }
+
+    /// Plans all entries and facts, and lists all Gateways and statuses in the update.
+    pub(crate) fn plan_all(
+        &mut self,
+        committed: &RoutingSnapshot,
+        unread: &Unread,
+        update: &mut Update,
+    ) -> Plan {
         self.sync_additional_pools();
         let mut plan = Plan::default();
         let gateways: BTreeSet<GatewayKey> =
@@ -27,7 +38,7 @@ impl Planner {
             .map(|(key, _)| key)
             .chain(self.allocator.gateways());
         let gone: BTreeSet<GatewayKey> = known
-            .filter(|key| !gateways.contains(*key) && !self.versions.keeps_gateway(key))
+            .filter(|key| !gateways.contains(*key) && !self.versions.kept().keeps_gateway(key))
             .filter(|key| !key.is_part())
             .cloned()
             .collect();
@@ -39,7 +50,7 @@ impl Planner {
             self.put_all_entries(committed, gateway, &mut plan);
             self.sync_secret(committed, gateway, &mut plan);
         }
-        for (gateway, ops) in self.versions.changes_of_kept_gateways(committed, unread) {
+        for (gateway, ops) in self.versions.kept().changes_of_gateways(committed, unread) {
             plan.delta
                 .gateways
                 .extend(delta::gateway_delta(committed, gateway, ops));
@@ -73,7 +84,7 @@ impl Planner {
             );
         }
         // Facts that lost their last reference while another replica led, or none.
-        let kept = self.versions.kept_facts(committed);
+        let kept = self.versions.kept().kept_facts(committed);
         let facts = view::facts(committed.facts());
         shard_zones::remove_from_kept_facts(committed, self.translation(), &facts, &mut plan);
         let facts = facts.into_iter().map(|(key, _)| key);
@@ -82,7 +93,7 @@ impl Planner {
         // All objects, because a follower writes no statuses.
         update.changes.statuses.extend(self.objects_with_status());
         update.gateways = gateways;
-        self.complete(committed, plan, update)
+        plan
     }
 
     /// Every object that may have a status.

@@ -209,7 +209,7 @@ impl Planner {
         match self.pool_key(number) {
             Some(key) => Some(self.index().pool(&key)?.has_sharded_fronts()),
             // A folder needs no ShardPool, but it can be in a file that cannot be read.
-            None => (!self.versions.keeps_entries()).then_some(false),
+            None => (!self.versions.kept().keeps_entries()).then_some(false),
         }
     }
 }

@@ -32,7 +32,7 @@ impl Planner {
         let pools: BTreeMap<PoolName, Option<u64>> = pools.collect();
         if pools != *known {
             known.clone_from(&pools);
-            self.versions.set_reported_memory(pools);
+            self.versions.environment().set_reported_memory(pools);
         }
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Tenancy {
     pub(crate) recent_responses: RecentResponses,
     /// The last evaluation of the ledger.
     pub(crate) error_budgets: Arc<Report>,
+    /// The changes of the update that is being planned.
+    pub(crate) changed: operator_versions::ChangedTenants,
     /// Whether the facts of all tenants must be compared, although no Tenant has changed.
     pub(crate) settings_changed: bool,
     /// The same for the tenants of namespaces.

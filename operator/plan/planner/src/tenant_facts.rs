@@ -14,7 +14,7 @@ use crate::guests::Guests;
 use crate::plan::Plan;
 use crate::planner::Planner;
 use crate::tenancy::Demands;
-use operator_versions::committed_fact;
+use operator_versions::{ChangedTenants, committed_fact};
 
 /// The result of [`Planner::take_changed_owners`].
 #[derive(Debug, PartialEq, Eq)]
@@ -36,12 +36,8 @@ impl Planner {
 
     /// The namespaces that have another owner than at the last call. Cost: O(result).
     pub fn take_changed_owners(&mut self) -> ChangedOwners {
-        // Changes that no plan has taken yet. The next plan then compares all tenants.
-        let moved = self.versions.take_moved_namespaces();
-        self.tenancy.settings_changed |=
-            !moved.is_empty() | !self.versions.take_changed_tenants().is_empty();
         let mut namespaces = std::mem::take(&mut self.tenancy.moved_namespaces);
-        namespaces.extend(moved);
+
         let (index, is_complete) = (
             self.versions.index(),
             std::mem::take(&mut self.tenancy.owners_changed),
@@ -77,10 +73,10 @@ impl Planner {
         self.sync_sharding(committed);
         self.divide_gateways(committed, plan);
         self.put_sharded_fronts(committed, plan);
-        let (objects, moved) = (
-            self.versions.take_changed_tenants(),
-            self.versions.take_moved_namespaces(),
-        );
+        let ChangedTenants {
+            names: objects,
+            moved_namespaces: moved,
+        } = std::mem::take(&mut self.tenancy.changed);
         if !self.tenancy.owners_changed {
             self.tenancy.moved_namespaces.extend(moved.iter().cloned());
         }
@@ -106,7 +102,7 @@ impl Planner {
         }
         for tenant in changed
             .iter()
-            .filter(|tenant| !self.versions.keeps_tenant(tenant))
+            .filter(|tenant| !self.versions.kept().keeps_tenant(tenant))
         {
             let tier = TenantSettings::of(self.versions.index(), tenant).tier();
             for pool in self.allocator.pools_mut() {
@@ -173,7 +169,7 @@ impl Planner {
             }
         };
         let settings = TenantSettings::of(self.versions.index(), tenant);
-        let kept = before.filter(|_| self.versions.keeps_tenant(tenant));
+        let kept = before.filter(|_| self.versions.kept().keeps_tenant(tenant));
         let (weight, budget, latency_ms) = kept.map_or(
             (settings.weight(), settings.budget(), settings.latency_ms()),
             |fact| (fact.weight, fact.budget, fact.latency_ms),

@@ -13,6 +13,7 @@ use operator_objects::manifest::{Provenance, parse};
 use operator_objects::spec::{Event, Rejected};
 use operator_objects::{Decoded, Unread, decode as decode_object};
 use operator_placement::{AddressMode, PortRules};
+use operator_versions::Input;
 use proptest::prelude::*;
 
 use super::*;
@@ -157,14 +158,35 @@ impl World {
     }
 
     fn change(&mut self, events: Vec<Event>) {
+        self.change_fairly(events);
+        while self.take_turn() {}
+    }
+
+    /// Leaves a large change to its turns.
+    fn change_fairly(&mut self, events: Vec<Event>) {
         let change = self.plan(events);
         self.commit(change.plan);
         self.activate();
     }
 
+    /// Returns false without a large change.
+    fn take_turn(&mut self) -> bool {
+        if self.planner.translation().large_changes().len() == 0 {
+            return false;
+        }
+        let change = self.planner.apply(&self.committed, Input::Turn).unwrap();
+        self.commit(change.plan);
+        self.activate();
+        true
+    }
+
     fn plan(&mut self, events: Vec<Event>) -> Change {
-        let translated = self.planner.versions_mut().translate(events);
-        self.planner.change(&self.committed, translated)
+        let input = Input::events(events);
+        self.planner.apply(&self.committed, input).unwrap()
+    }
+
+    fn next_step(&mut self) -> Option<Change> {
+        self.planner.apply(&self.committed, Input::Step)
     }
 
     fn commit(&mut self, plan: Plan) {
@@ -343,26 +365,33 @@ fn a_new_leader_keeps_the_committed_rules_of_a_route_that_it_cannot_read() {
     let before = world.entries("web");
     let shop = RouteKey::http("team", "shop").object();
     let mut leader = leader_with_unreadable(&world, &web, shop.clone());
-    assert_eq!(leader.versions().unreadable_objects(), (0, 1));
-    let attached = leader.versions().unreadable_routes_of(&key("web")).unwrap();
+    assert_eq!(leader.versions().kept().unreadable_objects(), (0, 1));
+    let attached = leader
+        .versions()
+        .kept()
+        .unreadable_routes_of(&key("web"))
+        .unwrap();
     assert_eq!(Vec::from_iter(attached.values()), [&1]);
     assert_eq!(world.entries("web"), before);
 
     // Translate does not know the old rule, so its removal needs another comparison with the committed state.
-    assert!(leader.versions().keeps_because_of(&shop));
+    assert!(leader.versions().kept().keeps_because_of(&shop));
     assert!(
         !leader
             .versions()
+            .kept()
             .keeps_because_of(&RouteKey::http("team", "other").object())
     );
-    let translated = leader
-        .versions_mut()
-        .translate(vec![Event::Delete(shop.clone())]);
-    let change = leader.change(&world.committed, translated);
+    let deletion = Input::events(vec![Event::Delete(shop.clone())]);
+    let change = leader.apply(&world.committed, deletion).unwrap();
+    assert_eq!(
+        change.outcome.follow_up,
+        operator_versions::FollowUp::Reconcile
+    );
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
     let change = leader.reconcile(&world.committed, &Unread::default());
     assert_eq!(change.plan.delta.gateways.len(), 1);
-    assert!(!leader.versions().keeps_because_of(&shop));
+    assert!(!leader.versions().kept().keeps_because_of(&shop));
 }
 
 #[test]
@@ -374,9 +403,9 @@ fn a_new_leader_keeps_a_gateway_that_it_cannot_read() {
     // The API server does not serve the kind Gateway yet.
     let change = leader.reconcile(&world.committed, &Unread::any());
     assert!(change.plan.delta.is_empty(), "{:?}", change.plan);
-    assert!(leader.versions().keeps_gateway(&key("web")));
+    assert!(leader.versions().kept().keeps_gateway(&key("web")));
     let class = ObjectKey::new(GATEWAY_GROUP, "GatewayClass", "", "shardway");
-    assert!(leader.versions().keeps_because_of(&class));
+    assert!(leader.versions().kept().keeps_because_of(&class));
 }
 
 #[test]
@@ -410,7 +439,7 @@ spec:
     );
     world.change(events(&changed));
     assert_eq!(world.entries("web").len(), 5);
-    assert!(world.planner.versions().keeps_because_of(&object));
+    assert!(world.planner.versions().kept().keeps_because_of(&object));
 }
 
 #[test]

@@ -1,29 +1,22 @@
-//! The held objects of a leader. The module `decisions` decides about them.
+//! The objects whose live version is not committed, and the facts and statuses that this changes.
 
-mod ending;
-mod footprint;
-mod trials;
+mod queues;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use api::{Kind, ObjectKey, TenantId, Timestamp};
-use api_snapshot::hold::{LiveSpec, Pin, RollbackResult};
-use api_snapshot::{Fact, FactKey, Level};
-use operator_effects::ReplacedEntries;
-use operator_objects::spec::Route;
+use api::{Kind, ObjectKey, TenantId};
+use api_snapshot::hold::{LiveSpec, Pin};
+use api_snapshot::{Delta, Fact, FactKey, Level, Op, RoutingSnapshot};
+use operator_objects::version::Version;
 
-pub(crate) use self::ending::Violation;
-use self::footprint::Footprints;
-pub(crate) use self::footprint::{Footprint, ingress_hosts};
-pub(crate) use self::trials::{Canary, Trial};
+use self::queues::Queues;
 use crate::batch_members::BatchMembers;
-use crate::specs::NAMESPACE_BYTES_MAX;
+use crate::committed::Spec;
+use crate::context::Context;
+use crate::store::{NAMESPACE_BYTES_MAX, Switch};
 
-/// A stored spec; `None` if the object does not exist.
-pub(crate) type Spec = Option<Arc<[u8]>>;
-
+/// The live version of an object, and why it is not committed.
 #[derive(Debug)]
 pub(crate) struct Held {
     pub(crate) live: Spec,
@@ -42,78 +35,25 @@ pub(crate) enum Hold {
     Pinned(Pin),
 }
 
-/// The state of a leader. Bound: one entry for each object.
-#[derive(Debug, Default)]
-pub(crate) struct Holds {
-    pub(crate) held: BTreeMap<ObjectKey, Held>,
-    /// The size of the live specs of the pinned objects in each namespace.
-    pinned_bytes: BTreeMap<api::Name, usize>,
-    pub(crate) footprints: Footprints,
-    pub(crate) replaced: ReplacedEntries,
-    /// The fallbacks of the committed routes to which the next translation returns.
-    pub(crate) fallbacks_to_restore: Vec<Arc<Route>>,
-    pub(crate) batches: Batches,
-    pub(crate) trials: trials::Trials,
-    /// See `Versions::end_of_hold`.
-    pub(crate) ended: BTreeMap<ObjectKey, Arc<str>>,
-    pub(crate) results: BTreeMap<ObjectKey, RollbackResult>,
-    /// The Rollbacks that warn of their end.
-    pub(crate) expiring: BTreeSet<ObjectKey>,
-    /// Whether a Rollback may have changed or expired.
-    pub(crate) has_changed_rollbacks: bool,
-    /// The objects that the next review compares with their live versions.
-    pub(crate) to_review: BTreeSet<ObjectKey>,
-    /// Whether the next review must look for unserved requests although no entry may show their loss.
-    pub(crate) may_have_lost_requests: bool,
-    /// The facts and the statuses for the next plan.
-    pub(crate) facts: BTreeMap<FactKey, Option<Fact>>,
-    pub(crate) statuses: BTreeSet<ObjectKey>,
-    pub(crate) now: Duration,
-    pub(crate) wall_time: Timestamp,
-}
-
-/// Why entries have changed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Occasion {
-    Events,
-    /// A batch or a Rollback has changed its state.
-    BatchOrRollback,
-    /// A stage begins or ends. The rules that it removes are those of the canary.
-    Stage,
-    /// All objects are compared with the committed state, so the changes do not list the rules.
-    Reconciliation,
-}
-
-/// A version that the index gets.
-pub(crate) struct Switch {
-    pub(crate) key: ObjectKey,
-    pub(crate) spec: Spec,
-    pub(crate) author: Option<String>,
-}
-
-/// Another tenant can use the same id.
+/// Identifies a batch. Another tenant can use the same id.
 pub(crate) type BatchKey = (TenantId, String);
 
+/// The held objects of a leader. Bound: one entry for each object.
 #[derive(Debug, Default)]
-pub(crate) struct Batches {
-    /// The ids in the live versions of held objects.
-    pub(crate) held: BatchMembers,
-    pub(crate) open: BTreeMap<BatchKey, Open>,
-    /// When an object has last changed that may correct the mistake of a batch.
-    pub(crate) inputs_changed_at: Duration,
-    /// Those that may be complete.
-    pub(crate) changed: BTreeSet<BatchKey>,
-}
-
-#[derive(Debug, Default, Clone, PartialEq)]
-pub(crate) struct Open {
-    pub(crate) changed_at: Duration,
-    /// Why it waits; empty while members arrive.
-    pub(crate) problem: String,
-    pub(crate) is_overdue: bool,
-    /// If the translation has found a mistake: the earliest time to look again.
-    pub(crate) retry_at: Option<Duration>,
-    pub(crate) checked_at: Duration,
+pub(crate) struct Holds {
+    held: BTreeMap<ObjectKey, Held>,
+    /// The size of the live specs of the pinned objects in each namespace.
+    pinned_bytes: BTreeMap<api::Name, usize>,
+    /// The ids in the live versions.
+    batches: BatchMembers,
+    queues: Queues,
+    /// Why the last hold of a served version has ended.
+    ended: BTreeMap<ObjectKey, Arc<str>>,
+    /// The objects whose hold has changed since the last review.
+    unreviewed: BTreeSet<ObjectKey>,
+    /// The facts and the statuses for the next update.
+    facts: BTreeMap<FactKey, Option<Fact>>,
+    statuses: BTreeSet<ObjectKey>,
 }
 
 impl Hold {
@@ -126,31 +66,139 @@ impl Hold {
             _ => None,
         }
     }
+
+    pub(crate) fn is_staged(&self) -> bool {
+        matches!(self, Self::Queued | Self::Trial)
+    }
 }
 
+impl Held {
+    pub(crate) fn version(&self) -> Version {
+        Version::of(self.live.as_deref())
+    }
+}
+
+/// Questions.
 impl Holds {
-    pub(crate) fn object_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.held.keys().next().filter(|_| level < Level::HISTORY)
+    pub(crate) fn all(&self) -> &BTreeMap<ObjectKey, Held> {
+        &self.held
     }
 
-    pub(crate) fn hold(&mut self, key: &ObjectKey, held: Held) {
-        if let Hold::Pinned(pin) = &held.hold {
-            if let Some(live) = &held.live {
-                *self.pinned_bytes.entry(key.namespace.clone()).or_default() += live.len();
+    pub(crate) fn of(&self, key: &ObjectKey) -> Option<&Hold> {
+        self.held.get(key).map(|held| &held.hold)
+    }
+
+    pub(crate) fn contains(&self, key: &ObjectKey) -> bool {
+        self.held.contains_key(key)
+    }
+
+    pub(crate) fn has(&self, key: &ObjectKey, hold: &Hold) -> bool {
+        self.of(key) == Some(hold)
+    }
+
+    pub(crate) fn is_pinned(&self, key: &ObjectKey) -> bool {
+        matches!(self.of(key), Some(Hold::Pinned(_)))
+    }
+
+    pub(crate) fn is_staged(&self, key: &ObjectKey) -> bool {
+        self.of(key).is_some_and(Hold::is_staged)
+    }
+
+    /// The newest spec of any object, held or not.
+    pub(crate) fn live_spec(&self, context: Context<'_>, key: &ObjectKey) -> Spec {
+        match self.held.get(key) {
+            Some(held) => held.live.clone(),
+            None => context.store.served_spec(key),
+        }
+    }
+
+    pub(crate) fn live_version(&self, context: Context<'_>, key: &ObjectKey) -> Version {
+        Version::of(self.live_spec(context, key).as_deref())
+    }
+
+    /// The objects that a Rollback pins. Cost: O(held objects).
+    pub(crate) fn pinned_by<'a>(
+        &'a self,
+        rollback: &'a ObjectKey,
+    ) -> impl Iterator<Item = &'a ObjectKey> {
+        let own = self.held.iter().filter(|(key, held)| {
+            key.namespace == rollback.namespace && matches!(&held.hold, Hold::Pinned(Pin::Rollback { name, .. }) if rollback.name == name.as_str())
+        });
+        own.map(|(key, _)| key)
+    }
+
+    /// The ids of batches in the live versions.
+    pub(crate) fn batches(&self) -> &BatchMembers {
+        &self.batches
+    }
+
+    /// The objects whose live versions have the id of a batch.
+    pub(crate) fn members(
+        &self,
+        context: Context<'_>,
+        (tenant, id): &BatchKey,
+    ) -> BTreeSet<ObjectKey> {
+        let served = context.store.specs().batches().of(id).iter();
+        let all = served
+            .filter(|key| !self.contains(key))
+            .chain(self.batches.of(id));
+        all.filter(|key| context.tenant_of(key) == *tenant)
+            .cloned()
+            .collect()
+    }
+
+    /// Adds the other members of their complete batches that have not passed their trial yet.
+    pub(crate) fn with_batch_mates(
+        &self,
+        context: Context<'_>,
+        mut keys: BTreeSet<ObjectKey>,
+    ) -> BTreeSet<ObjectKey> {
+        let batch_of = |key| Some((context.tenant_of(key), self.batches.id(key)?.clone()));
+        let batches: BTreeSet<_> = keys.iter().filter_map(batch_of).collect();
+        let mates = batches
+            .iter()
+            .flat_map(|batch| self.members(context, batch));
+        keys.extend(mates.filter(|key| self.is_staged(key)));
+        keys
+    }
+
+    pub(crate) fn queues(&self) -> &Queues {
+        &self.queues
+    }
+
+    pub(crate) fn end_of_hold(&self, key: &ObjectKey) -> Option<&str> {
+        self.ended.get(key).map(AsRef::as_ref)
+    }
+
+    /// Whether an update is due although no version changes.
+    pub(crate) fn has_unwritten_changes(&self) -> bool {
+        !(self.statuses.is_empty() && self.facts.is_empty() && self.unreviewed.is_empty())
+    }
+}
+
+/// Changes.
+impl Holds {
+    /// Holds an object that is not held.
+    pub(crate) fn hold(&mut self, key: &ObjectKey, live: Spec, author: Option<String>, hold: Hold) {
+        match &hold {
+            Hold::Pinned(pin) => {
+                if let Some(live) = &live {
+                    *self.pinned_bytes.entry(key.namespace.clone()).or_default() += live.len();
+                }
+                self.store_pin(key, pin.clone(), &live);
             }
-            self.store_pin(key, pin.clone(), &held.live);
+            Hold::Queued => self.queues.enqueue(key),
+            Hold::Batch | Hold::Trial => {}
         }
-        if held.hold == Hold::Queued {
-            self.trials.enqueue(key);
-        }
-        self.batches.held.set(key, held.live.as_deref());
+        self.batches.set(key, live.as_deref());
         self.ended.remove(key);
         self.statuses.insert(key.clone());
-        self.to_review.insert(key.clone());
-        self.held.insert(key.clone(), held);
+        self.unreviewed.insert(key.clone());
+        self.held.insert(key.clone(), Held { live, author, hold });
     }
 
-    pub(crate) fn take(&mut self, key: &ObjectKey) -> Option<Held> {
+    /// Ends a hold. The caller decides which version the index gets.
+    pub(crate) fn remove(&mut self, key: &ObjectKey) -> Option<Held> {
         let held = self.held.remove(key)?;
         if matches!(held.hold, Hold::Pinned(_)) {
             self.facts.insert(FactKey::Pin(key.clone()), None);
@@ -160,15 +208,16 @@ impl Holds {
                 .extend((rest > 0).then(|| (key.namespace.clone(), rest)));
         }
         self.statuses.extend(held.hold.rollback(key));
-        self.to_review.insert(key.clone());
-        self.trials.dequeue(key);
-        self.batches.held.set(key, None);
+        self.unreviewed.insert(key.clone());
+        self.queues.dequeue(key);
+        self.batches.set(key, None);
         self.statuses.insert(key.clone());
         Some(held)
     }
 
+    /// Ends a hold, and returns the switch to the live version.
     pub(crate) fn release(&mut self, key: &ObjectKey) -> Option<Switch> {
-        self.take(key).map(|held| Switch {
+        self.remove(key).map(|held| Switch {
             key: key.clone(),
             spec: held.live,
             author: held.author,
@@ -176,8 +225,8 @@ impl Holds {
     }
 
     pub(crate) fn set_hold(&mut self, key: &ObjectKey, hold: Hold) {
-        if let Some(held) = self.take(key) {
-            self.hold(key, Held { hold, ..held });
+        if let Some(held) = self.remove(key) {
+            self.hold(key, held.live, held.author, hold);
         }
     }
 
@@ -201,12 +250,62 @@ impl Holds {
             .insert(FactKey::Pin(key.clone()), Some(Fact::Pin(pin, live)));
     }
 
-    pub(crate) fn is_pinned(&self, key: &ObjectKey) -> bool {
-        let held = self.held.get(key);
-        held.is_some_and(|held| matches!(held.hold, Hold::Pinned(_)))
+    pub(crate) fn queues_mut(&mut self) -> &mut Queues {
+        &mut self.queues
     }
 
-    pub(crate) fn has(&self, key: &ObjectKey, hold: &Hold) -> bool {
-        self.held.get(key).is_some_and(|held| held.hold == *hold)
+    /// Records why the hold of an object has ended, or with `None` that a newer version has come.
+    pub(crate) fn set_end(&mut self, key: &ObjectKey, text: Option<Arc<str>>) {
+        match text {
+            Some(text) => self.ended.insert(key.clone(), text),
+            None => self.ended.remove(key),
+        };
+    }
+
+    /// Writes or removes a fact with the next update.
+    pub(crate) fn set_fact(&mut self, key: FactKey, fact: Option<Fact>) {
+        self.facts.insert(key, fact);
+    }
+
+    /// Leaves a fact as it is committed.
+    pub(crate) fn keep_fact(&mut self, key: &FactKey) {
+        self.facts.remove(key);
+    }
+
+    /// The objects whose statuses the next update lists.
+    pub(crate) fn changed_statuses(&mut self) -> &mut BTreeSet<ObjectKey> {
+        &mut self.statuses
+    }
+
+    /// Moves the objects whose hold has changed to the set of the review.
+    pub(crate) fn submit_for_review(&mut self, marked: &mut BTreeSet<ObjectKey>) {
+        marked.append(&mut self.unreviewed);
+    }
+
+    /// Adds the changed facts to a revision, in the form of its format level.
+    pub(crate) fn write_facts(&mut self, committed: &RoutingSnapshot, delta: &mut Delta) {
+        let ops = std::mem::take(&mut self.facts)
+            .into_iter()
+            .map(|(key, fact)| match fact {
+                Some(Fact::Pin(pin, _)) if committed.level() < Level::LIVE_SPECS => {
+                    Op::put(&key, &Fact::Pin(pin, None))
+                }
+                Some(Fact::Rollback(mut result)) if committed.level() < Level::ENDED_PINS => {
+                    result.ended_pin = None;
+                    Op::put(&key, &Fact::Rollback(result))
+                }
+                Some(fact) => Op::put(&key, &fact),
+                None => Op::remove(&key),
+            });
+        let is_new = |op: &Op| committed.facts().value(&op.key) != op.value.as_deref();
+        delta.facts.ops.extend(ops.filter(is_new));
+    }
+
+    /// The switches to all live versions.
+    pub(crate) fn into_switches(self) -> Vec<Switch> {
+        self.held
+            .into_iter()
+            .map(|(key, held)| Switch::to(&key, held.live))
+            .collect()
     }
 }

@@ -1,19 +1,25 @@
 //! Committed entries of objects that this process could never read. They stay committed.
 
+mod facts;
+mod hostnames;
+mod kept;
+mod listeners;
+mod policies;
+mod unreadable;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{
-    BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey,
-};
+use api::{BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, RouteKey};
 use api_snapshot::config::{BackendTarget, PolicyField, PolicyTarget};
-use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, Level, RoutingSnapshot, decode};
 use operator_index::{Index, ServiceKey};
 use operator_objects::Unread;
-use operator_translate::{Changes, Translation, permits_backend};
+use operator_translate::{Translation, permits_backend};
 
-use crate::kept::KeptFacts;
-use crate::kept_policies;
-use crate::unreadable::Unreadable;
+pub use self::facts::{KeptFacts, pending_facts};
+use self::hostnames::KeptHostnames;
+pub use self::kept::Kept;
+pub(crate) use self::unreadable::Unreadable;
 
 /// Committed entries whose objects cannot be read.
 ///
@@ -33,6 +39,7 @@ pub(crate) struct LastGood {
     unread: Unread,
     /// Which ReferenceGrants may exist without having been read.
     unread_grants: Unread,
+    hostnames: KeptHostnames,
 }
 
 impl LastGood {
@@ -41,7 +48,7 @@ impl LastGood {
         let (snapshot, index, unread) = (unreadable.committed, unreadable.index, unreadable.unread);
         let mut last_good = Self {
             unread: unread.clone(),
-            unread_grants: unread.clone(),
+            unread_grants: unread_grants(unreadable),
             ..Self::default()
         };
         if unreadable.is_empty() {
@@ -58,8 +65,7 @@ impl LastGood {
                 }
                 continue;
             }
-            let keeps_target = |target: &PolicyTarget| match kept_policies::listener_set_of(target)
-            {
+            let keeps_target = |target: &PolicyTarget| match policies::listener_set_of(target) {
                 Some(set) => unreadable.includes_listener_set(set),
                 None => target
                     .route()
@@ -82,11 +88,11 @@ impl LastGood {
                     Ok(GatewayEntryKey::Policy(policy, _)) => {
                         if let Ok(GatewayEntry::Policy(spec)) = decode("entry", value)
                             && (keeps_target(&spec.target)
-                                || kept_policies::is_last_known_protection(index, &policy, &spec))
+                                || policies::is_last_known_protection(index, &policy, &spec))
                             && (index.request_policy(&policy).is_some()
                                 || unreadable.may_exist(&policy))
                         {
-                            let target = kept_policies::object_of(&spec.target);
+                            let target = policies::object_of(&spec.target);
                             let spec = match index.request_policy(&policy) {
                                 Some(_) => translation.update_kept_policy(
                                     index,
@@ -113,12 +119,12 @@ impl LastGood {
             }
             let objects = targets
                 .iter()
-                .filter_map(kept_policies::object_of)
+                .filter_map(policies::object_of)
                 .chain(policies.iter().map(|(policy, _)| policy.clone()));
             last_good
                 .policy_namespaces
                 .extend(objects.map(|object| object.namespace.into()));
-            let policies = kept_policies::entries(snapshot, index, policies, targets);
+            let policies = policies::entries(snapshot, index, policies, targets);
             if !policies.is_empty() {
                 last_good
                     .entries
@@ -130,151 +136,14 @@ impl LastGood {
         let rules = last_good.entries.iter();
         let counts = rules.map(|(gateway, rules)| (gateway.clone(), attached_routes(rules)));
         last_good.attached_routes = counts.collect();
+        last_good.hostnames =
+            KeptHostnames::of(snapshot, &last_good.gateways, &last_good.listeners);
         last_good
-    }
-
-    /// A broken file can hide any object. But only these grants, whose specs are committed, can have permitted a committed entry.
-    pub(crate) fn limit_unread_grants<'a>(&mut self, grants: impl Iterator<Item = &'a ObjectKey>) {
-        if std::mem::take(&mut self.unread_grants.any) {
-            self.unread_grants.kinds.extend(
-                grants.map(|grant| (Kind::ReferenceGrant, Some(grant.namespace.to_string()))),
-            );
-        }
-    }
-
-    /// Whether there are none.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.gateways.is_empty() && self.entries.is_empty() && self.listeners.is_empty()
-    }
-
-    /// Gateways with a ListenerSet that cannot be read, and its listeners.
-    pub(crate) fn listeners(&self) -> &BTreeMap<GatewayKey, BTreeSet<ListenerKey>> {
-        &self.listeners
-    }
-
-    /// Gateways that cannot be read.
-    pub(crate) fn gateways(&self) -> impl Iterator<Item = &GatewayKey> {
-        self.gateways.iter()
-    }
-
-    /// Whether a Gateway cannot be read.
-    pub(crate) fn has_gateway(&self, gateway: &GatewayKey) -> bool {
-        self.gateways.contains(gateway)
-    }
-
-    /// The kept rules and policies of a Gateway that can be read.
-    pub(crate) fn entries_of<'a>(
-        &'a self,
-        gateway: &GatewayKey,
-    ) -> impl Iterator<Item = (&'a GatewayEntryKey, &'a GatewayEntry)> + use<'a> {
-        self.entries.get(gateway).into_iter().flatten()
-    }
-
-    /// Whether kept entries may need the secret of a Gateway.
-    pub(crate) fn needs_secret(&self, gateway: &GatewayKey) -> bool {
-        let mut entries = self
-            .entries
-            .get(gateway)
-            .into_iter()
-            .flat_map(BTreeMap::values);
-        self.has_gateway(gateway) || entries.any(GatewayEntry::needs_gateway_secret)
-    }
-
-    /// Whether the committed settings of a tenant stay, because its Tenant cannot be read.
-    pub(crate) fn keeps_tenant(&self, index: &Index, tenant: &api::TenantId) -> bool {
-        let name = match tenant {
-            api::TenantId::Tenant(name) => name,
-            api::TenantId::Namespace(_) => api_pool::DEFAULT_TENANT,
-        };
-        !self.gateways.is_empty()
-            && index.tenant(name).is_none()
-            && self.unread.contains(&Kind::Tenant.object("", name))
-    }
-
-    /// Number of a Gateway's routes that cannot be read, for each listener to which they are attached.
-    pub(crate) fn attached_routes(
-        &self,
-        gateway: &GatewayKey,
-    ) -> Option<&BTreeMap<ListenerKey, u32>> {
-        self.attached_routes.get(gateway)
-    }
-
-    /// Whether these committed entries depend on an object: if it changes, they must be found again. Cost: O(kept rules).
-    pub(crate) fn depends_on(&self, object: &ObjectKey) -> bool {
-        if self.is_empty() {
-            return false;
-        }
-        match Kind::of(object) {
-            Some(kind) if kind.route().is_some() => self.has_route(object),
-            Some(Kind::Gateway) => {
-                let gateway = GatewayKey::new(&object.namespace, &object.name);
-                self.gateways.contains(&gateway)
-            }
-            Some(Kind::GatewayClass) => !self.gateways.is_empty(),
-            Some(Kind::ReferenceGrant) => {
-                !self.gateways.is_empty()
-                    || self
-                        .unread_grants
-                        .has_kind(Kind::ReferenceGrant, &object.namespace)
-            }
-            Some(Kind::SecurityPolicy | Kind::TrafficPolicy) => {
-                !self.gateways.is_empty()
-                    || self.policy_namespaces.contains(object.namespace.as_str())
-            }
-            Some(Kind::ListenerSet) => {
-                let set = ListenerSetKey::new(&object.namespace, &object.name);
-                let owner = ListenerOwner::ListenerSet(set);
-                let mut listeners = self.listeners.values().flatten();
-                listeners.any(|listener| listener.owner == owner)
-            }
-            _ => false,
-        }
-    }
-
-    /// Whether the committed rules of a route stay, so that no other version of it can be served. Cost: O(Gateways with kept rules).
-    pub(crate) fn has_route(&self, object: &ObjectKey) -> bool {
-        RouteKey::of(object).is_some_and(|route| {
-            let rules =
-                GatewayEntryKey::Rule(route.clone(), 0)..=GatewayEntryKey::Rule(route, u16::MAX);
-            self.entries
-                .values()
-                .any(|entries| entries.range(rules.clone()).next().is_some())
-        })
-    }
-
-    /// Removes the kept rules of a route in the commit that has its new rules. A new rule could otherwise uncover an old one.
-    pub(crate) fn remove_replaced_rules(&self, changes: &mut Changes) {
-        for (gateway, kept) in &self.entries {
-            let Some(change) = changes.gateways.get_mut(gateway) else {
-                continue;
-            };
-            let changed = BTreeSet::from_iter(change.ops.iter().map(|(key, _)| key));
-            let routes = BTreeSet::from_iter(changed.iter().filter_map(|key| match key {
-                GatewayEntryKey::Rule(route, _) => Some(route),
-                _ => None,
-            }));
-            let replaced = kept.keys().filter(|key| matches!(key, GatewayEntryKey::Rule(route, _) if routes.contains(route) && !changed.contains(key)));
-            let removals = Vec::from_iter(replaced.map(|key| (key.clone(), None)));
-            change.ops.extend(removals);
-            change.ops.sort_by(|a, b| a.0.cmp(&b.0));
-        }
-    }
-
-    /// Number of routes that cannot be read.
-    pub(crate) fn routes(&self) -> usize {
-        let rules = self.entries.values().flat_map(BTreeMap::keys);
-        let routes: BTreeSet<_> = rules
-            .filter_map(|key| match key {
-                GatewayEntryKey::Rule(route, _) => Some(route),
-                _ => None,
-            })
-            .collect();
-        routes.len()
     }
 
     /// Adds the rules of unreadable routes to the desired entries of a Gateway. References that are not permitted any more become
     /// invalid.
-    pub(crate) fn add_to(
+    fn add_to(
         &self,
         gateway: &GatewayKey,
         index: &Index,
@@ -288,7 +157,7 @@ impl LastGood {
     }
 
     /// The entries of an unreadable Gateway whose references are not permitted any more. Cost: O(its entries).
-    pub(crate) fn revocations(
+    fn revocations(
         &self,
         committed: &RoutingSnapshot,
         index: &Index,
@@ -307,19 +176,8 @@ impl LastGood {
         revoked.collect()
     }
 
-    /// Gateways with kept rules that refer to Services in a namespace. Cost: O(kept rules).
-    pub(crate) fn gateways_into(&self, namespace: &str) -> Vec<GatewayKey> {
-        let refers = |entry: &GatewayEntry| {
-            let mut backends = entry.backends();
-            backends.any(|key| key.namespace == namespace)
-        };
-        let gateways = self.entries.iter();
-        let gateways = gateways.filter(|(_, rules)| rules.values().any(refers));
-        gateways.map(|(key, _)| key.clone()).collect()
-    }
-
     /// Adds the facts that the kept entries use. Cost: O(kept entries).
-    pub(crate) fn add_facts(&self, committed: &RoutingSnapshot, facts: &mut KeptFacts) {
+    fn add_facts(&self, committed: &RoutingSnapshot, facts: &mut KeptFacts) {
         for entry in self.entries.values().flat_map(BTreeMap::values) {
             facts.add(entry);
         }
@@ -330,7 +188,7 @@ impl LastGood {
     }
 
     /// A committed entry without the references that no ReferenceGrant permits now. While ReferenceGrants are unread, all stay.
-    pub(crate) fn permitted(
+    fn permitted(
         &self,
         index: &Index,
         key: &GatewayEntryKey,
@@ -405,6 +263,22 @@ impl LastGood {
     }
 }
 
+/// A broken file can hide any object. But if specs are committed, only the grants among them can
+/// have permitted a committed entry.
+fn unread_grants(unreadable: &Unreadable<'_>) -> Unread {
+    let mut grants = unreadable.unread.clone();
+    if unreadable.committed.level() >= Level::SPECS && std::mem::take(&mut grants.any) {
+        let known = unreadable
+            .index
+            .unread_objects()
+            .filter(|key| Kind::of(key) == Some(Kind::ReferenceGrant));
+        grants
+            .kinds
+            .extend(known.map(|grant| (Kind::ReferenceGrant, Some(grant.namespace.to_string()))));
+    }
+    grants
+}
+
 /// Number of routes that are attached to each listener. Cost: O(rules * their listeners).
 fn attached_routes(rules: &BTreeMap<GatewayEntryKey, GatewayEntry>) -> BTreeMap<ListenerKey, u32> {
     let mut attached = BTreeSet::new();
@@ -466,10 +340,10 @@ mod tests {
             LastGood::of(&unreadable, &translation)
         };
         let none = Unread::default();
-        assert!(last_good(&index, &none).is_empty());
+        assert!(last_good(&index, &none).gateways.is_empty());
         // An unreadable file, or a kind that the API server does not know yet.
         let any = Unread::any();
-        assert!(last_good(&index, &any).has_gateway(&gateway));
+        assert!(last_good(&index, &any).gateways.contains(&gateway));
         index.apply(Event::Reject(Rejected {
             ingress: None,
             key: gateway_object(&gateway),
@@ -479,8 +353,8 @@ mod tests {
             parents: Vec::new(),
             policy: Default::default(),
         }));
-        assert!(last_good(&index, &none).has_gateway(&gateway));
+        assert!(last_good(&index, &none).gateways.contains(&gateway));
         index.apply(Event::Delete(gateway_object(&gateway)));
-        assert!(last_good(&index, &none).is_empty());
+        assert!(last_good(&index, &none).gateways.is_empty());
     }
 }

@@ -1,23 +1,67 @@
-//! The results of a translation, before and after the review.
+//! What goes into [`Versions::apply`](crate::Versions::apply), and what comes out.
 
 use std::collections::BTreeSet;
 
-use api::{GatewayKey, ObjectKey, RouteKey};
-use api_snapshot::{ChangeNote, FactKey};
+use api::{GatewayKey, ObjectKey, Revision, ShardId};
+use api_snapshot::{ChangeNote, Delta, FactKey, GatewayEntryKey};
+use operator_objects::Unread;
+use operator_objects::spec::Event;
+use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
-/// Translated changes that are not reviewed yet.
-#[derive(Debug, Default)]
-pub struct Translated {
-    pub(crate) changes: Changes,
-    /// Routes whose fallback may have changed.
-    pub(crate) fallbacks: BTreeSet<RouteKey>,
-    pub(crate) recreated: Vec<GatewayKey>,
-    /// As in [`Update::gateways`].
-    pub gateways: BTreeSet<GatewayKey>,
+use crate::stages::NewStage;
+use crate::store::{ChangedTenants, References, Translated};
+
+/// Something that has happened to a leader. Inputs can come in any order.
+#[derive(Debug)]
+pub enum Input<'a> {
+    /// Objects have changed, or without events only the time and the room of tenants. The routes
+    /// of a large change are left to [`Input::Turn`].
+    Events {
+        /// The changes, in their order.
+        events: Vec<Event>,
+        /// Whether the source lacks other objects than before.
+        has_other_unread: bool,
+    },
+    /// The large changes get a turn.
+    Turn,
+    /// All objects must be compared with the committed state. The update lists no entries; the
+    /// caller compares the whole translation.
+    Reconcile(&'a Unread),
+    /// A second has passed. It has no update, but can make a step due.
+    Reports {
+        /// The last report of each shard.
+        reports: &'a ShardReports,
+        /// The shards that stop as planned. Their stages begin again on other shards.
+        stopping: BTreeSet<ShardId>,
+    },
+    /// The last update is committed, so a stage, a batch or a Rollback can take its next step.
+    /// Without held objects, it costs O(1).
+    Step,
+    /// A shard has refused an entry, which blocks its Gateway.
+    Refused {
+        /// The blocked Gateway.
+        gateway: &'a GatewayKey,
+        /// The entry whose object is reverted if that is safe.
+        entry: &'a GatewayEntryKey,
+        /// The text for the status of that object.
+        cause: &'a str,
+    },
+    /// The committed state is an old copy, so shards may already serve the changes that wait.
+    OldCopy,
 }
 
-/// Changes that can be committed. Plan them, and then call [`Versions::complete`](crate::Versions::complete).
+impl Input<'_> {
+    /// Creates the input for changes of objects while the same ones stay unread.
+    pub fn events(events: Vec<Event>) -> Self {
+        Self::Events {
+            events,
+            has_other_unread: false,
+        }
+    }
+}
+
+/// All that an input has changed. It has passed the review, and can be committed.
 #[derive(Debug, Default)]
 pub struct Update {
     /// Entries, facts and statuses.
@@ -26,18 +70,57 @@ pub struct Update {
     pub recreated: Vec<GatewayKey>,
     /// Gateways whose Service, address or references to Secrets and ConfigMaps may have changed.
     pub gateways: BTreeSet<GatewayKey>,
-    /// The held objects whose live versions are committed because they cannot wait.
-    pub released: Vec<(ObjectKey, ChangeNote)>,
+    /// The changed Tenants, and the namespaces that have got another one.
+    pub tenants: ChangedTenants,
     /// Further facts that may have lost their last reference.
     pub unreferenced: BTreeSet<FactKey>,
+    /// The specs, pins, stages and fallbacks that must be in the same revision as the entries.
+    pub delta: Delta,
+    /// The stage that tries the entries, for [`Versions::begin_stage`](crate::Versions::begin_stage).
+    pub stage: Option<NewStage>,
+    /// What does not concern the plan.
+    pub outcome: Outcome,
 }
 
-impl Translated {
-    /// Adds the next translation.
-    pub(crate) fn append(&mut self, mut later: Self) {
-        self.recreated.extend(self.changes.append(later.changes));
-        self.recreated.append(&mut later.recreated);
-        self.fallbacks.append(&mut later.fallbacks);
-        self.gateways.append(&mut later.gateways);
+/// The part of an [`Update`] for the history and for the source.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub struct Outcome {
+    /// The objects of the events that did not take effect.
+    pub held: BTreeSet<ObjectKey>,
+    /// The objects that get another version without an event, each with its line in the history.
+    pub switched: Vec<(ObjectKey, ChangeNote)>,
+    /// The name of a step, for the log.
+    pub description: &'static str,
+    /// The Rollback that the step resolves. Its status is not among those of the changes.
+    pub rollback: Option<ObjectKey>,
+    /// The revision of a stage that will never reach the other shards.
+    pub reverted: Option<Revision>,
+    /// The Secrets and ConfigMaps that the source must read.
+    pub references: References,
+    /// What must be planned after the commit.
+    pub follow_up: FollowUp,
+}
+
+/// The work for committed entries of unreadable objects, which the translation does not know.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub enum FollowUp {
+    /// No such entry is affected.
+    #[default]
+    None,
+    /// The grants for the kept rules of these Gateways have changed, so plan them again.
+    Replan(BTreeSet<GatewayKey>),
+    /// An unreadable object may be readable or deleted now, so [`Input::Reconcile`] is due.
+    Reconcile,
+}
+
+impl From<Translated> for Update {
+    fn from(translated: Translated) -> Self {
+        Self {
+            changes: translated.changes,
+            recreated: translated.recreated,
+            gateways: translated.gateways,
+            tenants: translated.tenants,
+            ..Self::default()
+        }
     }
 }

@@ -12,13 +12,13 @@ use api_snapshot::draft::{Draft, DraftGateway};
 use api_snapshot::policy_facts::{PolicyData, PolicyDataKey};
 use api_snapshot::reach::{self, PublicPorts};
 use api_snapshot::{EntrySet, Fact, FactKey, GatewayEntry, GatewayEntryKey, Op, decode};
+use operator_neighbourhood::Model;
 use operator_objects::spec::{Event, Object};
 use operator_objects::{Decoded, Document, Provenance};
 use operator_planner::committed_fact;
 use operator_source::{PLACEHOLDER_LABEL, placeholder_secret};
 use operator_status::status_problems;
 use operator_translate::GatewayChange;
-use operator_versions::neighbourhood::{self, Scratch};
 
 use crate::entries::{active_gateway, public_ports};
 use crate::health::no_parent;
@@ -50,7 +50,7 @@ pub struct Drafts {
 
 /// The saved objects around some drafts, translated.
 pub(crate) struct Translated {
-    pub(crate) scratch: Scratch,
+    pub(crate) scratch: Model,
     /// They add the valid drafts that differ from the saved objects.
     pub(crate) events: Vec<Event>,
     pub(crate) rejected: Vec<(ObjectKey, Problem)>,
@@ -134,8 +134,12 @@ impl Inspector {
         let (objects, rejected) = decoded(drafts);
         let (deleted, secrets) = (drafts.deleted.clone(), drafts.secrets.clone());
         let found = self.inspect(move |of| {
-            let mut found =
-                neighbourhood::Drafts::of(of.planner.versions(), objects, deleted, &secrets);
+            let mut found = operator_neighbourhood::Drafts::of(
+                of.planner.versions().model(),
+                objects,
+                deleted,
+                &secrets,
+            );
             found.problems.extend(ended_placeholder(of, &secrets));
             found
         })?;
@@ -296,7 +300,7 @@ fn decoded(drafts: &Drafts) -> (Vec<Object>, Vec<(ObjectKey, Problem)>) {
 }
 
 /// Why a draft would get no status at all.
-pub(crate) fn unserved(scratch: &Scratch, key: &ObjectKey) -> Option<Problem> {
+pub(crate) fn unserved(scratch: &Model, key: &ObjectKey) -> Option<Problem> {
     let gateway =
         (Kind::of(key) == Some(Kind::Gateway)).then(|| GatewayKey::new(&key.namespace, &key.name));
     if gateway.is_some_and(|gateway| {

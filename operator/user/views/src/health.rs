@@ -35,7 +35,7 @@ impl Inspector {
             return Ok(None);
         }
         self.inspect(move |objects| {
-            let held = objects.planner.versions().notice(&key);
+            let held = objects.planner.versions().holds().notice(&key);
             let held = held.map(|(newest, _)| newest.generation());
             let known = newest_generation(objects.index(), &key).max(held);
             match known < generation {
@@ -89,7 +89,10 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
 /// The index has the served version of a held object, so its status does not describe that version.
 fn of_held(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     let versions = objects.planner.versions();
-    let ((_, notice), rollback) = (versions.notice(key)?, versions.rollback_of(key));
+    let ((_, notice), rollback) = (
+        versions.holds().notice(key)?,
+        versions.holds().rollback_of(key),
+    );
     let state = match (&rollback, notice.is_problem) {
         (Some(_), _) => State::Degraded,
         (None, true) => State::Failed,

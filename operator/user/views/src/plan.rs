@@ -6,11 +6,11 @@ use api::{GatewayKey, ObjectKey};
 use api_admin::Scope;
 use api_admin::plan::{NotCompared, Plan, PlanProblem};
 use operator_effects::{Areas, Change, Excerpt, Problems, State};
+use operator_neighbourhood::Model;
 use operator_objects::spec::Event;
 use operator_objects::version::Version;
 use operator_status::status_problems;
 use operator_translate::{FilterMistakes, MeantFilter};
-use operator_versions::neighbourhood::Scratch;
 
 use crate::draft::{Drafts, Translated};
 use crate::edits::add_edits;
@@ -51,7 +51,7 @@ impl Inspector {
         });
         let drafted: BTreeMap<_, _> = drafted.collect();
         let exposures =
-            |scratch: &Scratch| Exposures::of(&scratch.index, &scratch.translation, &|_| false);
+            |scratch: &Model| Exposures::of(&scratch.index, &scratch.translation, &|_| false);
         let exposed_before = exposures(&scratch);
         let mistakes_before = FilterMistakes::find(&scratch.index, &scratch.state());
         let changes = scratch.apply(events).gateways;
@@ -65,7 +65,7 @@ impl Inspector {
             let held = keys.iter().filter_map(|key| {
                 Some(format!(
                     "{key}: an earlier version is served now: {}",
-                    of.planner.versions().notice(key)?.1.message
+                    of.planner.versions().holds().notice(key)?.1.message
                 ))
             });
             (of.snapshot.clone(), Vec::from_iter(held))
@@ -91,6 +91,7 @@ impl Inspector {
             (
                 of.planner
                     .versions()
+                    .model()
                     .members_covering_changed_hosts(&states),
                 states,
             )
@@ -99,7 +100,7 @@ impl Inspector {
             .into_iter()
             .for_each(|(gateway, areas)| add(&mut states, &gateway, areas));
         let mut states = self.inspect(move |of| {
-            of.planner.versions().set_host_owners(&mut states);
+            of.planner.versions().model().set_host_owners(&mut states);
             states
         })?;
         // The repair of a mistake shows what a missing RouteFilter stands for.
@@ -143,7 +144,7 @@ impl Inspector {
 }
 
 /// `written` are the objects that the user wants this installation to serve.
-fn problems_in(scratch: &Scratch, written: &BTreeSet<ObjectKey>) -> Problems {
+fn problems_in(scratch: &Model, written: &BTreeSet<ObjectKey>) -> Problems {
     let mut problems = status_problems(&scratch.index, &scratch.ingresses, &scratch.translation);
     for key in written {
         if let Some(problem) = crate::draft::unserved(scratch, key) {

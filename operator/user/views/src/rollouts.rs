@@ -202,13 +202,19 @@ impl Inspector {
         let scope = scope.only(&subject.namespace);
         let (snapshot, newest, total) = self.inspect(move |objects| {
             let versions = objects.planner.versions();
-            let held = versions.held_objects().map(|(key, _)| key).filter(|key| {
-                scope.contains(&key.namespace)
-                    && (**key == subject || versions.rollback_of(key).as_ref() == Some(&subject))
-            });
+            let held = versions
+                .holds()
+                .held_objects()
+                .map(|(key, _)| key)
+                .filter(|key| {
+                    scope.contains(&key.namespace)
+                        && (**key == subject
+                            || versions.holds().rollback_of(key).as_ref() == Some(&subject))
+                });
             let held = Vec::from_iter(held);
             let listed = held.iter().take(LISTED_MAX);
-            let newest = listed.filter_map(|key| Some(((*key).clone(), versions.notice(key)?.0)));
+            let newest =
+                listed.filter_map(|key| Some(((*key).clone(), versions.holds().notice(key)?.0)));
             (objects.snapshot.clone(), Vec::from_iter(newest), held.len())
         })?;
         let (keys, newest): (Vec<_>, Vec<_>) = newest.into_iter().unzip();
@@ -234,12 +240,13 @@ impl Inspector {
             let held = || {
                 planner
                     .versions()
+                    .holds()
                     .held_objects()
                     .map(|(key, _)| key)
                     .filter(is_visible)
             };
             // The message of a stage can name any of its objects.
-            let stages = planner.versions().stage_reports().filter(|stage| {
+            let stages = planner.versions().holds().stage_reports().filter(|stage| {
                 stage
                     .objects
                     .iter()
@@ -261,11 +268,13 @@ impl Inspector {
                 stages: stages.take(LISTED_MAX).cloned().collect(),
                 held: held()
                     .take(LISTED_MAX)
-                    .filter_map(|key| Some(row(key, planner.versions().notice(key)?.1)))
+                    .filter_map(|key| Some(row(key, planner.versions().holds().notice(key)?.1)))
                     .collect(),
                 held_total: held().count(),
                 rollbacks: rollbacks
-                    .filter_map(|key| Some(row(key, planner.versions().rollback_notice(key)?.0)))
+                    .filter_map(|key| {
+                        Some(row(key, planner.versions().holds().rollback_notice(key)?.0))
+                    })
                     .collect(),
             }
         })

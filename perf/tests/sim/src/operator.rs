@@ -346,7 +346,10 @@ impl Running {
             adopted_classes: vec!["nginx".into()],
             ..Default::default()
         };
-        planner.versions_mut().serve_ingresses(ingresses, |_, _| {});
+        planner
+            .versions_mut()
+            .environment()
+            .serve_ingresses(ingresses, |_, _| {});
         planner.set_secret_seed([1; 32]);
         let pipeline = Pipeline::new(Parts {
             services: Some(services(&server, &pool)),

@@ -33,7 +33,7 @@ fn planner_with(class: &str) -> Planner {
         address_mode: AddressMode::Services,
         translate: operator_translate::Settings::default(),
     });
-    planner.versions_mut().translate(events.collect());
+    planner.versions_mut().follow(events.collect());
     planner
 }
 

@@ -133,7 +133,7 @@ fn a_gateway_that_was_deleted_since_an_old_copy_gives_up_its_address() {
     world
         .planner
         .versions_mut()
-        .translate(vec![Event::Delete(api::Kind::Gateway.object("team", "a"))]);
+        .follow(vec![Event::Delete(api::Kind::Gateway.object("team", "a"))]);
     world
         .planner
         .versions_mut()

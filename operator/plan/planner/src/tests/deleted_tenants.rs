@@ -74,8 +74,8 @@ fn no_order_of_deletions_leaves_a_trace() {
             let (mut leader, mut follower) = (World::at_level(4, &[CLASS.into()]), new_planner());
             leader.planner.set_secret_seed([1; 32]);
             leader.change(objects(tenant));
-            follower.versions_mut().translate(events(CLASS));
-            follower.versions_mut().translate(objects(tenant));
+            follower.versions_mut().follow(events(CLASS));
+            follower.versions_mut().follow(objects(tenant));
             assert!(leader.entries("web").contains(&rule("shop")));
             assert!(!traces(&follower).is_empty());
             let mut keys = Vec::from_iter(objects(tenant).iter().map(Event::key));
@@ -83,13 +83,12 @@ fn no_order_of_deletions_leaves_a_trace() {
             for key in &keys {
                 leader.change(vec![Event::Delete(key.clone())]);
                 let deletion = vec![Event::Delete(key.clone())];
-                follower.versions_mut().translate(deletion);
+                follower.versions_mut().follow(deletion);
             }
             leader.change(Vec::new());
             for (planner, leads) in [(&mut leader.planner, true), (&mut follower, false)] {
-                planner.versions_mut().take_added_secrets();
                 planner.take_changed_owners();
-                planner.versions_mut().compact(&leader.committed, leads);
+                planner.versions_mut().maintain(&leader.committed, leads);
                 let traces = traces(planner);
                 assert!(traces.is_empty(), "leads: {leads}, {keys:?}: {traces:#?}");
             }

@@ -39,7 +39,11 @@ fn tenants() -> String {
 /// A new process leads on this day, with these objects.
 fn restart(world: &mut World, day: i64, domains: &str) {
     world.planner = new_planner();
-    world.planner.versions_mut().set_time(Timestamp(day * DAY));
+    world
+        .planner
+        .versions_mut()
+        .environment()
+        .set_time(Timestamp(day * DAY));
     world
         .planner
         .versions_mut()
@@ -94,7 +98,11 @@ fn a_name_stays_with_its_first_user_until_30_days_after_its_deletion() {
         }
         restart(&mut world, 129, &rival);
         assert_eq!(users(&world, "shop.test"), "");
-        world.planner.versions_mut().set_time(Timestamp(130 * DAY));
+        world
+            .planner
+            .versions_mut()
+            .environment()
+            .set_time(Timestamp(130 * DAY));
         world.change(Vec::new());
         assert_eq!(users(&world, "shop.test"), "a");
     }

@@ -250,7 +250,11 @@ fn without_its_udp_port_the_listener_is_served_over_tcp() {
 #[test]
 fn a_listener_that_waits_for_its_secret_follows_the_others_of_its_port() {
     let mut world = World::with_https(new_planner());
-    world.planner.versions_mut().enable_reads_by_name();
+    world
+        .planner
+        .versions_mut()
+        .environment()
+        .enable_reads_by_name();
     let waiting = HTTPS.replace("cert}", "unread}");
     let other = HTTPS.replace("name: https", "name: other, hostname: b.test");
     world.apply_all(&[with_listeners("web", &format!("{waiting}, {other}"))]);

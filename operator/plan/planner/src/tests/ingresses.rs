@@ -2,7 +2,7 @@
 
 use api::Kind;
 use api_snapshot::GatewayEntry;
-use operator_versions::neighbourhood::Drafts;
+use operator_neighbourhood::Drafts;
 
 use super::specs::{read, unread};
 use super::*;
@@ -62,7 +62,7 @@ impl Cluster {
     }
 
     fn follow(&mut self, key: &ObjectKey, event: Event) {
-        let ends_keeping = self.world.planner.versions().keeps_because_of(key);
+        let ends_keeping = self.world.planner.versions().kept().keeps_because_of(key);
         self.world.change(vec![event]);
         if ends_keeping {
             self.world.reconcile(&Unread::default());
@@ -77,7 +77,7 @@ impl Cluster {
     /// A follower translates before it knows the committed state.
     fn promote_follower(&mut self) {
         self.start_follower();
-        self.world.planner.versions_mut().prepare_to_lead();
+        self.world.planner.versions_mut().translate_all();
         self.world.resync(&Unread::default());
     }
 
@@ -86,6 +86,7 @@ impl Cluster {
         self.world
             .planner
             .versions_mut()
+            .environment()
             .serve_ingresses(self.settings.clone(), |count, job| {
                 (1..count).rev().for_each(job);
             });
@@ -430,7 +431,7 @@ fn the_draft_of_a_successor_takes_over_its_host() {
             panic!("the successor is invalid");
         };
         let (key, versions) = (draft.key(), cluster.world.planner.versions());
-        let drafts = Drafts::of(versions, vec![draft], Vec::new(), &[]);
+        let drafts = Drafts::of(versions.model(), vec![draft], Vec::new(), &[]);
         let mut scratch = drafts.neighbourhood.translate();
         scratch.apply(drafts.events);
         assert!(!scratch.index.is_derived(&key), "{namespace}");
@@ -699,7 +700,7 @@ fn a_host_keeps_its_room_when_its_wait_ends_while_its_front_is_unread() {
     let mut both = unread(Kind::Service);
     both.objects.clone_from(&only_fronts.objects);
     cluster.start_follower();
-    cluster.world.planner.versions_mut().prepare_to_lead();
+    cluster.world.planner.versions_mut().translate_all();
     cluster.world.resync(&both);
     cluster.world.reconcile(&only_fronts);
     assert_eq!(cluster.served(), "a/served");
@@ -714,7 +715,7 @@ fn a_host_keeps_its_room_when_its_wait_ends_while_its_front_is_unread() {
 fn a_host_keeps_its_room_while_its_services_are_unread() {
     let mut cluster = with_an_older_host_that_waits();
     cluster.start_follower();
-    cluster.world.planner.versions_mut().prepare_to_lead();
+    cluster.world.planner.versions_mut().translate_all();
     cluster.world.resync(&unread(Kind::Service));
     assert_eq!(cluster.served(), "a/served");
     cluster.world.reconcile(&Unread::default());

@@ -126,25 +126,6 @@ impl World {
         Self::at_level(Level::MAX.0, &[format!("{CLASS}{}", manifests(host))])
     }
 
-    fn change_fairly(&mut self, events: Vec<Event>) {
-        let translated = self.planner.versions_mut().translate_fairly(events);
-        let change = self.planner.change(&self.committed, translated);
-        self.commit(change.plan);
-        self.activate();
-    }
-
-    /// Returns false without a large change.
-    fn take_turn(&mut self) -> bool {
-        if self.planner.translation().large_changes().len() == 0 {
-            return false;
-        }
-        let translated = self.planner.versions_mut().take_turn();
-        let change = self.planner.change(&self.committed, translated);
-        self.commit(change.plan);
-        self.activate();
-        true
-    }
-
     fn untranslated(&self) -> usize {
         self.planner.translation().untranslated_objects()
     }
@@ -407,8 +388,7 @@ fn a_shadowed_route_gets_its_new_status_with_the_removal_of_its_rival() {
     assert!(world.planner.translation().is_shadowed(&route));
     world.change_fairly(deleted_sites());
     while world.is_busy("team") {
-        let translated = world.planner.versions_mut().take_turn();
-        let change = world.planner.change(&world.committed, translated);
+        let change = world.planner.apply(&world.committed, Input::Turn).unwrap();
         let is_reported = change.statuses.contains(&route.object());
         assert_eq!(is_reported, !world.is_busy("team"));
     }
@@ -551,7 +531,7 @@ fn a_new_tenant_causes_no_list_of_all_owners_or_all_secrets() {
         tenant("old")
     ));
     world.planner.take_changed_owners();
-    world.planner.versions_mut().take_added_secrets();
+
     let change = world.plan(events(&tenant("new")));
     assert_eq!(change.gateways, [GatewayKey::new("new", "web")].into());
     let owners = [("new".to_owned(), api::TenantId::Tenant("new".into()))];
@@ -559,10 +539,7 @@ fn a_new_tenant_causes_no_list_of_all_owners_or_all_secrets() {
         world.planner.take_changed_owners(),
         ChangedOwners::Some(owners.into())
     );
-    let versions = world.planner.versions_mut();
-    assert_eq!(
-        versions.take_added_secrets(),
-        [Kind::Secret.object("new", "key")].into()
-    );
-    assert!(!versions.take_named_objects_changed());
+    let references = change.outcome.references;
+    assert_eq!(references.added, [Kind::Secret.object("new", "key")].into());
+    assert!(!references.has_other_changes);
 }

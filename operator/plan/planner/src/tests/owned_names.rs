@@ -3,8 +3,8 @@
 use api::Kind;
 use api_snapshot::{GatewayEntry, Level};
 use operator_index::Parent;
+use operator_neighbourhood::Drafts;
 use operator_translate::Translation;
-use operator_versions::neighbourhood::Drafts;
 use shard_proxy_table::head::Headers;
 use shard_proxy_table::{Outcome, RequestView, SubTable};
 
@@ -415,8 +415,7 @@ fn the_first_route_of_a_tenant_does_not_translate_a_gateway_with_a_wildcard_abov
         web("shardway", &http("all", "*.test", ALL)),
     ]);
     let route = events(&on_web("shop", "www.shop.test"));
-    let translated = world.planner.versions_mut().translate(route);
-    assert!(translated.gateways.is_empty());
+    assert!(world.plan(route).gateways.is_empty());
 }
 
 #[test]
@@ -430,7 +429,7 @@ fn the_preview_of_a_deletion_knows_the_other_routes_that_lend_a_name() {
         other,
     ]);
     let deleted = vec![Kind::HttpRoute.object("shop", "web")];
-    let drafts = Drafts::of(world.planner.versions(), Vec::new(), deleted, &[]);
+    let drafts = Drafts::of(world.planner.versions().model(), Vec::new(), deleted, &[]);
     let mut scratch = drafts.neighbourhood.translate();
     scratch.apply(drafts.events);
     assert_eq!(scratch.translation.listeners(&key("web")).count(), 1);

@@ -133,6 +133,7 @@ impl Site {
         };
         planner
             .versions_mut()
+            .environment()
             .serve_ingresses(ingresses, |count, job| (1..count).for_each(job));
         planner.set_secret_seed([self.world.index as u8; 32]);
         planner.set_main_sizing(api_pool::Sizing::fixed(SHARDS, 2));
@@ -267,8 +268,7 @@ impl Site {
 
     fn change_in_turns(&mut self, events: Vec<Event>) {
         let world = &mut self.world;
-        let translated = world.planner.versions_mut().translate_fairly(events);
-        let change = world.planner.change(&world.committed, translated);
+        let change = world.plan(events);
         world.commit(change.plan);
         world.activate();
     }
@@ -276,8 +276,7 @@ impl Site {
     fn finish_large_changes(&mut self) {
         let world = &mut self.world;
         while world.planner.translation().large_changes().len() > 0 {
-            let translated = world.planner.versions_mut().take_turn();
-            let change = world.planner.change(&world.committed, translated);
+            let change = world.planner.apply(&world.committed, Input::Turn).unwrap();
             world.commit(change.plan);
             world.activate();
         }
@@ -513,8 +512,8 @@ fn a_route_that_a_rollback_has_revived_in_a_part_ends_with_its_protection() {
     let change = |site: &mut Site, events| {
         let world = &mut site.world;
         world.change(events);
-        while let Some(step) = world.planner.next_version_step(&world.committed) {
-            world.commit(step.change.plan);
+        while let Some(step) = world.next_step() {
+            world.commit(step.plan);
             world.activate();
         }
         site.answer(&parent, "d-web.a.gw.test")

@@ -163,7 +163,7 @@ fn an_unread_route_keeps_its_policies_and_a_new_one_closes_it() {
     assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
 
     let new = Kind::SecurityPolicy.object("team", "new");
-    assert!(world.planner.versions().keeps_because_of(&new));
+    assert!(world.planner.versions().kept().keeps_because_of(&new));
     world.change(read(
         &[KEYS.replace("name: keys, namespace", "name: new, namespace")],
         1,
@@ -282,11 +282,12 @@ fn a_policy_without_a_readable_target_and_without_a_spec_keeps_its_entries() {
         assert_eq!(fields_of_route(&world), ["apiKey", "rateLimits"]);
         assert!(world.has_policy_data() && world.resync(&unread).delta.is_empty());
 
-        assert!(world.planner.versions().keeps_because_of(&policy));
+        assert!(world.planner.versions().kept().keeps_because_of(&policy));
         assert!(
             !world
                 .planner
                 .versions()
+                .kept()
                 .keeps_because_of(&Kind::SecurityPolicy.object("other", "keys"))
         );
         world.change(vec![Event::Delete(policy.clone())]);
@@ -328,7 +329,7 @@ spec: {from: [{group: shardway.dev, kind: SecurityPolicy, namespace: team}], to:
     world.change(vec![Event::Delete(
         Kind::ReferenceGrant.object("other", "auth"),
     )]);
-    let gateways = world.planner.versions().kept_rules_into("other");
+    let gateways = world.planner.versions().kept().kept_rules_into("other");
     let plan = world.planner.replan(&world.committed, &gateways);
     world.commit(plan);
     assert!(!calls(&world));
@@ -364,7 +365,7 @@ fn a_new_security_policy_closes_its_target_in_an_unread_gateway() {
             []
         );
         let new = Kind::SecurityPolicy.object(namespace, "new");
-        assert!(world.planner.versions().keeps_because_of(&new));
+        assert!(world.planner.versions().kept().keeps_because_of(&new));
         let text = KEYS.replace(
             "keys, namespace: team",
             &format!("new, namespace: {namespace}"),
@@ -558,8 +559,8 @@ fn a_broken_file_can_hide_any_object_without_a_change() {
             "{hidden}"
         );
         assert!(
-            world.planner.versions().waits_for_unread()
-                && !world.planner.versions().keeps_entries()
+            world.planner.versions().kept().waits_for_unread()
+                && !world.planner.versions().kept().keeps_entries()
         );
         assert_ne!(
             world.resync(&Unread::default()),

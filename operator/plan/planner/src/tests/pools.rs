@@ -325,8 +325,8 @@ fn drafts_and_comparisons_see_a_gateway_that_stays() {
     let Event::Apply(draft) = events(&route("shop", "old", "app")).remove(0) else {
         panic!("no route");
     };
-    let drafts = operator_versions::neighbourhood::Drafts::of(
-        world.planner.versions(),
+    let drafts = operator_neighbourhood::Drafts::of(
+        world.planner.versions().model(),
         vec![draft],
         Vec::new(),
         &[],
@@ -446,8 +446,8 @@ fn an_additional_pool_needs_its_format_level() {
 fn a_gateway_whose_class_breaks_before_its_first_plan_is_not_placed_in_the_main_pool() {
     let mut world = started(&two_pools());
     let versions = world.planner.versions_mut();
-    versions.translate(events(&gateway_of("admin", "internal")));
-    versions.translate(events(&class("internal", "intrnal")));
+    versions.follow(events(&gateway_of("admin", "internal")));
+    versions.follow(events(&class("internal", "intrnal")));
     let plan = world.planner.replan(&world.committed, [&key("admin")]);
     world.commit(plan);
     assert_eq!(pools_of(&world, "admin"), [1]);

@@ -3,10 +3,10 @@
 
 use api::{Kind, ListenerOwner, ListenerSetKey};
 use api_snapshot::config::{ClientFieldKind, ListenerSpec};
+use operator_neighbourhood::Drafts;
 use operator_objects::spec::Object;
 use operator_translate::Translation;
 use operator_versions::committed_listener;
-use operator_versions::neighbourhood::Drafts;
 
 use super::owned_names::{object, tenant, web};
 use super::*;
@@ -249,7 +249,11 @@ fn a_guest_that_waits_for_its_secret_follows_the_settings_of_its_port() {
     };
     secret.meta.namespace = "a".into();
     let mut world = world_of(&[policy("a", "ListenerSet", OPTIONAL_PROXY)]);
-    world.planner.versions_mut().enable_reads_by_name();
+    world
+        .planner
+        .versions_mut()
+        .environment()
+        .enable_reads_by_name();
     world.change(events(&https("old")));
     world.change(vec![Event::Apply(Object::Secret(secret))]);
     world.change(events(&https("unread")));
@@ -273,7 +277,12 @@ fn the_preview_of_a_policy_knows_the_other_guests_of_its_port() {
     let Event::Apply(draft) = events(&policy("a", "ListenerSet", PROXY)).remove(0) else {
         panic!("the policy is invalid");
     };
-    let drafts = Drafts::of(world.planner.versions(), vec![draft], Vec::new(), &[]);
+    let drafts = Drafts::of(
+        world.planner.versions().model(),
+        vec![draft],
+        Vec::new(),
+        &[],
+    );
     let mut scratch = drafts.neighbourhood.translate();
     scratch.apply(drafts.events);
     assert_eq!(served_by(&scratch.translation), "b/http()");

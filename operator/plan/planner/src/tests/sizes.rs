@@ -6,9 +6,9 @@ use api::{BackendKey, Kind, PoolKey};
 use api_snapshot::config::Filter;
 use api_snapshot::usage::ShardUsage;
 use api_snapshot::{Fact, FactKey, GatewayEntry, Level};
+use operator_neighbourhood::Drafts;
 use operator_objects::spec::Object;
 use operator_versions::committed_fact;
-use operator_versions::neighbourhood::Drafts;
 use serde_json::{Value, json};
 
 use super::*;
@@ -169,7 +169,7 @@ impl Shop {
         let versions = self.world.planner.versions_mut();
         versions.load(self.objects.values().cloned().collect());
         if has_followed {
-            versions.prepare_to_lead();
+            versions.translate_all();
         }
         let plan = self.world.resync(&Unread::default());
         !plan.delta.gateways.is_empty()
@@ -417,7 +417,12 @@ fn a_draft_gets_the_same_answer() {
         let Event::Apply(draft) = events(&site(name, size, "y").to_string()).remove(0) else {
             unreachable!()
         };
-        let drafts = Drafts::of(shop.world.planner.versions(), vec![draft], Vec::new(), &[]);
+        let drafts = Drafts::of(
+            shop.world.planner.versions().model(),
+            vec![draft],
+            Vec::new(),
+            &[],
+        );
         let mut scratch = drafts.neighbourhood.translate();
         scratch.apply(drafts.events);
         scratch.translation.refused_routes() > 0

@@ -123,7 +123,7 @@ fn an_unread_restriction_stays_until_it_is_known_to_be_deleted() {
         world.restart_with(read(&manifests()[..4], 1), &Unread::any()),
         Plan::default()
     );
-    assert!(world.planner.versions().waits_for_unread());
+    assert!(world.planner.versions().kept().waits_for_unread());
     let delta = world.resync(&Unread::default()).delta;
     assert_eq!(
         (

@@ -365,7 +365,7 @@ fn the_status_of_a_rejected_tenant_has_its_mistake() {
     world
         .planner
         .versions_mut()
-        .translate(vec![Event::Reject(Rejected {
+        .follow(vec![Event::Reject(Rejected {
             ingress: None,
             key: api::Kind::Tenant.object("", "a"),
             uid: None,

@@ -47,7 +47,11 @@ fn missing(name: &str) -> Event {
 /// A world in a cluster, with a Gateway that serves the certificate `old`.
 fn world() -> World {
     let mut world = World::new(&service("app", "127.0.3.1:9001"));
-    world.planner.versions_mut().enable_reads_by_name();
+    world
+        .planner
+        .versions_mut()
+        .environment()
+        .enable_reads_by_name();
     world.change(events(&https("old")));
     assert_eq!(world.entries("web"), [GatewayEntryKey::Gateway]);
     world.change(vec![secret("old")]);
@@ -107,7 +111,7 @@ fn a_listener_ends_when_its_new_secret_does_not_exist() {
 fn a_new_leader_keeps_listeners_whose_secrets_it_has_not_read() {
     let mut world = world();
     let mut leader = new_planner();
-    leader.versions_mut().enable_reads_by_name();
+    leader.versions_mut().environment().enable_reads_by_name();
     leader
         .versions_mut()
         .load(events(&format!("{CLASS}---{}", https("old"))));
@@ -128,7 +132,7 @@ fn a_new_leader_keeps_listeners_whose_secrets_it_has_not_read() {
 fn a_new_leader_keeps_listeners_whose_secrets_are_invalid_now() {
     let world = world();
     let mut leader = new_planner();
-    leader.versions_mut().enable_reads_by_name();
+    leader.versions_mut().environment().enable_reads_by_name();
     leader
         .versions_mut()
         .load(events(&format!("{CLASS}---{}", https("old"))));

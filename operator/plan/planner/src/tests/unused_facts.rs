@@ -119,9 +119,16 @@ fn a_revoked_grant_ends_the_reference_of_an_unreadable_route() {
     };
     let kept = BackendTarget::Backend(BackendKey::new("other", "kept", 80));
     assert_eq!(target(&world), kept);
-    let gateways = world.planner.versions().kept_rules_into("other");
+    let gateways = world.planner.versions().kept().kept_rules_into("other");
     assert_eq!(gateways, [key("web")]);
-    assert!(world.planner.versions().kept_rules_into("team").is_empty());
+    assert!(
+        world
+            .planner
+            .versions()
+            .kept()
+            .kept_rules_into("team")
+            .is_empty()
+    );
     for (events, expected) in [
         (
             vec![Event::Delete(ObjectKey::new(

@@ -2,6 +2,7 @@
 
 use api_snapshot::Epoch;
 use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
+use operator_versions::Clock;
 
 use super::*;
 
@@ -13,8 +14,8 @@ const POLICY: &str = "{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, 
   spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: shop}], clientIPs: {allow: [10.0.0.0/8]}}}";
 const EPOCH: Epoch = Epoch(0xa);
 
-/// With the time in seconds, and the reports of the shards.
-struct Leader(World, u64, operator_scaling::ShardReports);
+/// With the time in seconds, the reports of the shards, and the shards that stop.
+struct Leader(World, u64, operator_scaling::ShardReports, Vec<ShardId>);
 
 impl Leader {
     /// It serves the route `shop` with the Service `v1`.
@@ -23,7 +24,7 @@ impl Leader {
     }
 
     fn at_level(level: u32, more: &[&str]) -> Self {
-        let mut leader = Self(World::at_level(level, &[]), 0, BTreeMap::new());
+        let mut leader = Self(World::at_level(level, &[]), 0, BTreeMap::new(), Vec::new());
         let own = [
             CLASS.into(),
             gateway("web", "127.9.0.1", &[80]),
@@ -61,19 +62,22 @@ impl Leader {
 
     /// Two seconds pass, so a trial begins.
     fn receive(&mut self, events: Vec<Event>) {
-        let Self(world, seconds, reports) = self;
-        let events = world.planner.versions_mut().admit(&world.committed, events);
+        let Self(world, seconds, reports, stopping) = self;
+
         let plan = world.plan(events).plan;
         world.commit(plan);
         for _ in 0..2 {
             *seconds += 1;
-            world.planner.versions_mut().check_versions(
-                std::time::Duration::from_secs(*seconds),
-                Timestamp(0),
-                reports,
-            );
-            while let Some(step) = world.planner.next_version_step(&world.committed) {
-                world.commit(step.change.plan);
+            world.planner.versions_mut().set_clock(Clock {
+                now: Duration::from_secs(*seconds),
+                ..Clock::default()
+            });
+            let stopping = stopping.iter().copied().collect();
+            world
+                .planner
+                .apply(&world.committed, Input::Reports { reports, stopping });
+            while let Some(step) = world.next_step() {
+                world.commit(step.plan);
             }
             if Stage::of(world.committed.facts(), &key("web"))
                 .is_none_or(|stage| stage.resume_at.is_some())
@@ -144,6 +148,7 @@ impl Leader {
                 self.0
                     .planner
                     .versions()
+                    .holds()
                     .held_objects()
                     .map(|(_, reason)| reason.as_str()),
             ),
@@ -198,7 +203,7 @@ fn the_end_of_a_pin_is_recorded_for_the_next_leader() {
     leader.apply(&shop("v2"));
     leader.apply(&rollback);
     let undo = api::Kind::Rollback.object("team", "undo");
-    assert_eq!(leader.0.planner.versions().ended_pin(&undo), None);
+    assert_eq!(leader.0.planner.versions().holds().ended_pin(&undo), None);
     leader.apply(&with_authorizer(&shop("v2")));
     let cause =
         "with the earlier version, requests would lose a restriction (the filter ExternalAuth)";
@@ -207,11 +212,18 @@ fn the_end_of_a_pin_is_recorded_for_the_next_leader() {
             .0
             .planner
             .versions()
+            .holds()
             .end_of_hold(&api::Kind::HttpRoute.object("team", "shop")),
         Some(&*format!("Rollback undo no longer pins it: {cause}"))
     );
     leader.0.resync(&Unread::default());
-    let ended = leader.0.planner.versions().ended_pin(&undo).unwrap();
+    let ended = leader
+        .0
+        .planner
+        .versions()
+        .holds()
+        .ended_pin(&undo)
+        .unwrap();
     assert!(
         ended.starts_with(&format!(
             "the pin of HTTPRoute team/shop has ended: {cause}"
@@ -219,7 +231,7 @@ fn the_end_of_a_pin_is_recorded_for_the_next_leader() {
         "{ended}"
     );
     leader.delete(&rollback);
-    assert_eq!(leader.0.planner.versions().ended_pin(&undo), None);
+    assert_eq!(leader.0.planner.versions().holds().ended_pin(&undo), None);
 }
 
 #[test]
@@ -243,6 +255,7 @@ fn a_route_returns_without_its_security_policy_only_by_force() {
         .0
         .planner
         .versions()
+        .holds()
         .rollback_notice(&api::Kind::Rollback.object("team", "undo"))
         .unwrap();
     assert!(
@@ -285,11 +298,16 @@ fn a_refused_route_is_reverted_alone_unless_it_adds_a_restriction() {
             )))
             .plan;
         leader.0.commit(plan);
-        let step = leader.0.planner.plan_step(&leader.0.committed, |versions| {
-            versions.revert_refused(&leader.0.committed, &key("web"), &rule("shop"), "no")
-        });
+        let step = leader.0.planner.apply(
+            &leader.0.committed,
+            Input::Refused {
+                gateway: &key("web"),
+                entry: &rule("shop"),
+                cause: "no",
+            },
+        );
         let state = step.map(|step| {
-            leader.0.commit(step.change.plan);
+            leader.0.commit(step.plan);
             leader.apply(&change);
             leader.state()
         });
@@ -340,6 +358,23 @@ fn only_a_route_that_gets_requests_of_a_deleted_one_skips_the_stage() {
     }
 }
 
+#[test]
+fn the_rollback_of_another_route_does_not_hide_the_first_half_of_a_move() {
+    let at = |name: &str, path: &str, backend| {
+        let matches = format!("matches: [{{path: {{value: {path}}}}}], backendRefs");
+        route(name, "web", backend).replace("backendRefs", &matches)
+    };
+    let mut leader = Leader::new(&[&at("shop", "/shop", "v1"), &at("wiki", "/wiki", "v1")]);
+    let targets = "targets: [{kind: HTTPRoute, name: wiki}], force:";
+    let rollback = leader.rollback().replace("force:", targets);
+    leader.apply(&at("wiki", "/wiki", "v2"));
+    leader.apply(STAGED);
+    leader.delete(&shop("v1"));
+    leader.apply(&rollback);
+    leader.apply(&at("cart", "/shop", "v2"));
+    assert_eq!(leader.state(), "v2 v1 Pinned");
+}
+
 fn in_batch(manifest: &str) -> String {
     manifest.replace(
         "team}",
@@ -379,6 +414,7 @@ fn a_batch_waits_until_the_mistake_of_a_member_is_corrected_or_accepted() {
             .0
             .planner
             .versions()
+            .holds()
             .notice(&api::Kind::HttpRoute.object("team", "shop"))
             .unwrap();
         assert!(notice.message.contains("team/wiki: "), "{notice:?}");
@@ -522,6 +558,7 @@ fn a_stage_does_not_hold_a_route_that_has_no_backend_anyway() {
             .0
             .planner
             .versions()
+            .holds()
             .notice(&api::Kind::HttpRoute.object("team", "shop"))
             .is_some_and(|(_, notice)| notice.is_problem)
     );
@@ -538,11 +575,7 @@ fn a_stage_begins_again_on_another_shard_if_its_canary_stops_as_planned() {
     leader.apply(&shop("v2"));
     leader.observe(0);
     let first = canary(&leader);
-    leader
-        .0
-        .planner
-        .versions_mut()
-        .set_stopping_shards([first].into());
+    leader.3.push(first);
     leader.2.remove(&first);
     leader.receive(Vec::new());
     leader.receive(Vec::new());
@@ -828,6 +861,7 @@ fn after_a_restore_the_object_of_another_tenant_completes_no_batch() {
         world
             .planner
             .versions()
+            .holds()
             .is_held(&api::Kind::HttpRoute.object("team", "shop"))
     );
 }

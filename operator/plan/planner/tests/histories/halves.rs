@@ -231,3 +231,15 @@ fn a_held_route_filter_is_reviewed_when_its_route_gets_a_listener() {
         Step::Apply(Manifest::OwnListener("shop.test")),
     ]);
 }
+
+#[test]
+fn a_guest_that_leaves_a_path_ends_a_stage_but_no_batch() {
+    let guest = |path| Step::Apply(Manifest::Guest { host: None, path });
+    let new = || route("z", &[("/", "v2", Extra::None)]);
+    let batch = check(&[guest("/"), Step::ApplyInBatch(new()), guest("/admin")]);
+    assert!(batch.leader.holds(Reason::BatchIncomplete));
+    let mut stage = check(&[guest("/"), STAGED, Step::Apply(new())]);
+    assert!(stage.leader.holds(Reason::Staged));
+    stage.take(&stage.deletion_of_object(&api::Kind::HttpRoute.object("visitor", "guest")));
+    assert!(!stage.leader.holds(Reason::Staged));
+}

@@ -141,9 +141,14 @@ impl History {
                 .committed
                 .gateway(&GatewayKey::new("team", INGRESS_HOST))
                 .is_none();
+        let has_left_guest = |request: &Request| {
+            earlier[request].backend() == Some("guest")
+                && self.references.written[request].backend() != Some("guest")
+        };
         let is_excepted = |request: &Request| {
             is_pinned
                 || self.is_unread(Kind::ReferenceGrant)
+                || has_left_guest(request)
                 || has_new_host_in_batch && request.host == INGRESS_HOST
         };
         self.expect_none(
@@ -197,6 +202,7 @@ impl History {
                 self.leader
                     .planner
                     .versions()
+                    .holds()
                     .held_objects()
                     .map(|(key, reason)| format!("{key}: {reason}")),
             );
@@ -298,11 +304,14 @@ impl History {
 
     /// The step that deletes the first object of a kind.
     pub(crate) fn deletion_of(&self, kind: Kind) -> Step {
-        let first = self.objects.choose(0, |other| other == kind);
+        self.deletion_of_object(&self.objects.choose(0, |other| other == kind).unwrap())
+    }
+
+    pub(crate) fn deletion_of_object(&self, key: &ObjectKey) -> Step {
         let mut numbers = 0..100;
         Step::Delete(
             numbers
-                .find(|number| self.objects.choose(*number, is_generated) == first)
+                .find(|number| self.objects.choose(*number, is_generated).as_ref() == Some(key))
                 .unwrap(),
         )
     }
@@ -313,7 +322,7 @@ impl History {
 
     /// A version that waits for a stage or a batch is not stored, so a new leader cannot know it after it has become unreadable.
     fn has_stored_live_version(&self, key: &ObjectKey) -> bool {
-        let mut held = self.leader.planner.versions().held_objects();
+        let mut held = self.leader.planner.versions().holds().held_objects();
         !held.any(|(other, reason)| {
             other == key && ![Reason::Pinned, Reason::Reverted].contains(&reason)
         })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::condition::Reason;
-use api::{GatewayKey, Kind, ObjectKey, PoolNumber, Revision, ShardId, Timestamp};
+use api::{GatewayKey, Kind, PoolNumber, Revision, ShardId};
 use api_snapshot::backup::Backup;
 use api_snapshot::stage::{Observation, Outcomes, Stage, Traffic};
 use api_snapshot::usage::ShardUsage;
@@ -18,7 +18,7 @@ use operator_objects::spec::Event;
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::{Plan, Planner, Settings};
 use operator_scaling::ShardReports;
-use operator_versions::committed_fact;
+use operator_versions::{Clock, FollowUp, Input, committed_fact};
 
 use crate::shard::{Answers, answers};
 
@@ -57,7 +57,10 @@ pub(crate) fn new_planner(events: Vec<Event>) -> Planner {
     };
     planner.set_secret_seed([1; 32]);
     planner.set_main_sizing(api_pool::Sizing::fixed(SHARDS, 2));
-    planner.versions_mut().serve_ingresses(settings, |_, _| {});
+    planner
+        .versions_mut()
+        .environment()
+        .serve_ingresses(settings, |_, _| {});
     planner.versions_mut().load(events);
     planner.versions_mut().translate_all();
     planner
@@ -104,29 +107,20 @@ impl Leader {
     }
 
     pub(crate) fn receive(&mut self, events: Vec<Event>, unread: Unread) {
-        let changed = Vec::from_iter(events.iter().map(Event::key));
         let has_other_unread = std::mem::replace(&mut self.unread, unread) != self.unread;
-        let ends_keeping = changed
-            .iter()
-            .any(|key| self.planner.versions().keeps_because_of(key));
-        let is_grant = |key: &&ObjectKey| Kind::of(key) == Some(Kind::ReferenceGrant);
-        let grants = changed.iter().filter(is_grant);
-        let affected = BTreeSet::from_iter(
-            grants.flat_map(|grant| self.planner.versions().kept_rules_into(&grant.namespace)),
-        );
-        let events = self.planner.versions_mut().admit(&self.committed, events);
-        let translated = self.planner.versions_mut().translate(events);
-        let change = self.planner.change(&self.committed, translated);
+        let input = Input::Events {
+            events,
+            has_other_unread,
+        };
+        let change = self.planner.apply(&self.committed, input).unwrap();
         self.commit(change.plan);
-        if ends_keeping
-            || has_other_unread
-                && (self.planner.versions().keeps_entries()
-                    || self.planner.versions().waits_for_unread())
-        {
-            self.reconcile();
-        } else if !affected.is_empty() {
-            let plan = self.planner.replan(&self.committed, &affected);
-            self.commit(plan);
+        match change.outcome.follow_up {
+            FollowUp::None => {}
+            FollowUp::Replan(gateways) => {
+                let plan = self.planner.replan(&self.committed, &gateways);
+                self.commit(plan);
+            }
+            FollowUp::Reconcile => self.reconcile(),
         }
     }
 
@@ -231,6 +225,7 @@ impl Leader {
     pub(crate) fn holds(&self, reason: Reason) -> bool {
         self.planner
             .versions()
+            .holds()
             .held_objects()
             .any(|(_, other)| other == reason)
     }
@@ -244,25 +239,29 @@ impl Leader {
         })
     }
 
+    fn set_clock(&mut self) {
+        self.planner.versions_mut().set_clock(Clock {
+            now: Duration::from_secs(self.seconds),
+            ..Clock::default()
+        });
+    }
+
     fn reconcile(&mut self) {
-        self.planner
-            .versions_mut()
-            .set_version_clock(Duration::from_secs(self.seconds), Timestamp(0));
+        self.set_clock();
         let change = self.planner.reconcile(&self.committed, &self.unread);
         self.commit(change.plan);
     }
 
     fn pass_second(&mut self, reports: &ShardReports) {
         self.seconds += 1;
-        self.planner.versions_mut().check_versions(
-            Duration::from_secs(self.seconds),
-            Timestamp(0),
-            reports,
-        );
+        self.set_clock();
+        let stopping = BTreeSet::new();
+        self.planner
+            .apply(&self.committed, Input::Reports { reports, stopping });
         for round in 0.. {
             assert!(round < 100, "the steps do not end");
-            match self.planner.next_version_step(&self.committed) {
-                Some(step) => self.commit(step.change.plan),
+            match self.planner.apply(&self.committed, Input::Step) {
+                Some(step) => self.commit(step.plan),
                 None if self.activate() => {}
                 None => break,
             }

@@ -24,7 +24,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-translate",      "api* operator-objects operator-index"),
     // Compares two states with the table that shards use.
     ("operator-effects",        "api* shard-proxy-table"),
-    ("operator-versions",       "api* operator-effects operator-objects operator-index operator-ingress operator-translate operator-scaling operator-slo"),
+    ("operator-neighbourhood",  "api* operator-effects operator-objects operator-index operator-ingress operator-translate"),
+    ("operator-versions",       "api* operator-effects operator-neighbourhood operator-objects operator-index operator-ingress operator-translate operator-scaling operator-slo"),
     ("operator-planner",        "api* operator-versions operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
     ("operator-kubeconfig",     ""),
     ("operator-echo",           ""),
@@ -34,7 +35,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator-kubernetes",     "api* operator-kubeconfig operator-objects operator-status"),
     ("operator-distribute",     "api* operator-identity"),
     ("operator-peers",          "api* operator-identity operator-consensus operator-distribute"),
-    ("operator-views",          "api* operator-effects operator-explain operator-objects operator-index operator-ingress operator-translate operator-placement operator-planner operator-versions operator-slo operator-source operator-status shard-proxy-table"),
+    ("operator-views",          "api* operator-effects operator-explain operator-neighbourhood operator-objects operator-index operator-ingress operator-translate operator-placement operator-planner operator-versions operator-slo operator-source operator-status shard-proxy-table"),
     ("operator-client",         ""),
     ("operator-write",          "api* operator-objects"),
     ("operator-pipeline",       "api* operator-*"),

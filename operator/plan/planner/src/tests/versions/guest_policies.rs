@@ -135,7 +135,7 @@ fn leader(policies: &[&str]) -> Leader {
 }
 
 fn held(leader: &Leader) -> Vec<String> {
-    let held = leader.0.planner.versions().held_objects();
+    let held = leader.0.planner.versions().holds().held_objects();
     held.map(|(key, reason)| format!("{}/{} {reason}", key.namespace, key.name))
         .collect()
 }

@@ -1,0 +1,267 @@
+//! Tells cheaply which changes can concern an object whose live version is not served.
+//!
+//! It selects the objects to compare, the suspects of a loss, and the objects that a failed trial takes back.
+
+mod related;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::condition::types;
+use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
+use operator_effects::Areas;
+use operator_index::{Multimap, Parent};
+use operator_objects::version::Version;
+use operator_translate::status::{gateway_object, is_true};
+use serde_json::Value;
+
+use crate::committed::Spec;
+use crate::context::Context;
+use crate::holds::Holds;
+
+#[derive(Debug, Default)]
+pub(crate) struct Footprint {
+    /// Its Namespace, parents, Gateways, targets, backends and RouteFilters, in any version.
+    pub(crate) references: BTreeSet<ObjectKey>,
+    /// The requests of a route or an Ingress, in any version.
+    pub(crate) areas: Areas,
+    /// Whether it is a route without a policy, whose live version has no filter. Only its surroundings can restrict its requests then.
+    is_plain: bool,
+}
+
+/// Bound: one entry for each held object and each fallback.
+#[derive(Debug, Default)]
+pub(crate) struct Footprints {
+    all: BTreeMap<ObjectKey, Footprint>,
+    by_reference: Multimap<ObjectKey, ObjectKey>,
+    /// The same for the objects that are not plain.
+    restricted_by_reference: Multimap<ObjectKey, ObjectKey>,
+    /// The policies on a GatewayClass or a Tenant.
+    above_gateways: BTreeSet<ObjectKey>,
+}
+
+impl Footprint {
+    /// The footprint of an object while it serves this spec in place of its live version.
+    pub(crate) fn of(context: Context<'_>, holds: &Holds, key: &ObjectKey, served: &Spec) -> Self {
+        let Context {
+            index,
+            translation,
+            store,
+            ..
+        } = context;
+        let (live, served) = (
+            holds.live_version(context, key),
+            Version::of(served.as_deref()),
+        );
+        let mut footprint = Self::of_specs(key, &live, &served);
+        let of_sets = footprint.of_kind(Kind::ListenerSet).filter_map(|set| {
+            index.gateway_of(&Parent::ListenerSet(ListenerSetKey::new(
+                &set.namespace,
+                &set.name,
+            )))
+        });
+        let hosts = [&live, &served]
+            .into_iter()
+            .flat_map(|version| ingress_hosts(key, version));
+        let of_hosts = hosts.filter_map(|host| {
+            store
+                .model()
+                .ingresses
+                .gateway_of(index, &key.namespace, host)
+                .cloned()
+        });
+        let mut gateways: Vec<_> = of_sets.chain(of_hosts).collect();
+        if let Some(route) = RouteKey::of(key).filter(|route| translation.falls_back(route)) {
+            // No stored spec has the fallback.
+            let parents = translation
+                .route_status(&route)
+                .into_iter()
+                .flat_map(|status| &status.parents);
+            for gateway in parents.map(|parent| &parent.gateway) {
+                translation
+                    .rules_of_route(gateway, &route)
+                    .for_each(|rule| footprint.areas.add(&rule));
+                gateways.push(gateway.clone());
+            }
+        }
+        let has_policy = |kind| index.all_policies_of(kind, key.clone()).next().is_some();
+        footprint.is_plain &=
+            !Kind::REQUEST_POLICIES.into_iter().any(has_policy) && !index.has_selectors_for(key);
+        for selector in live.selectors().into_iter().chain(served.selectors()) {
+            let all = selector.key_in(&key.namespace);
+            // The other version of an object can have other labels.
+            let with_two_versions = holds
+                .all()
+                .keys()
+                .filter(|other| other.kind == all.kind && other.namespace == all.namespace);
+            footprint.references.extend(
+                index
+                    .objects_of(&key.namespace, &selector)
+                    .chain(with_two_versions.cloned()),
+            );
+            footprint.references.insert(all);
+        }
+        // A policy also restricts the requests of a dropped rule of its route, which any held route of that Gateway can have.
+        let targets = footprint.references.iter().filter_map(RouteKey::of);
+        let parents = targets
+            .filter_map(|route| translation.route_status(&route))
+            .flat_map(|status| &status.parents);
+        let incomplete = parents.filter(|parent| {
+            !is_true(&parent.conditions, types::ACCEPTED)
+                || is_true(&parent.conditions, types::PARTIALLY_INVALID)
+        });
+        gateways.extend(incomplete.map(|parent| parent.gateway.clone()));
+        footprint
+            .references
+            .extend(gateways.iter().map(gateway_object));
+        footprint
+    }
+
+    /// Without the Gateways of its ListenerSets and hosts.
+    fn of_specs(key: &ObjectKey, live: &Version, served: &Version) -> Self {
+        let is_route = Kind::of(key).is_some_and(|kind| kind.route().is_some());
+        let mut footprint = Self {
+            references: BTreeSet::from([Kind::Namespace.object("", &key.namespace)]),
+            areas: Areas::default(),
+            is_plain: is_route && !live.has_filters(),
+        };
+        for version in [live, served]
+            .into_iter()
+            .filter(|version| version.exists())
+        {
+            let lists =
+                ["parentRefs", "targetRefs"].map(|field| version.references(field, &key.namespace));
+            footprint.references.extend(
+                lists
+                    .into_iter()
+                    .flatten()
+                    .chain(version.dependencies(&key.namespace)),
+            );
+            if is_route {
+                footprint.add_route(version);
+            }
+            for host in ingress_hosts(key, version) {
+                footprint.areas.add_place(Some(host), "/");
+            }
+        }
+        footprint
+    }
+
+    fn add_route(&mut self, route: &Version) {
+        fn items_or_any(list: &Value) -> &[Value] {
+            list.as_array()
+                .filter(|all| !all.is_empty())
+                .map_or(std::slice::from_ref(&Value::Null), Vec::as_slice)
+        }
+        let rules = items_or_any(&route.spec()["rules"]).iter();
+        for matcher in rules.flat_map(|rule| items_or_any(&rule["matches"])) {
+            let path = matcher["path"]["value"]
+                .as_str()
+                .filter(|_| matcher["path"]["type"] != "RegularExpression");
+            for host in items_or_any(&route.spec()["hostnames"]) {
+                self.areas.add_place(host.as_str(), path.unwrap_or("/"));
+            }
+        }
+    }
+
+    pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &ObjectKey> {
+        self.references
+            .iter()
+            .filter(move |key| Kind::of(key) == Some(kind))
+    }
+}
+
+impl Footprints {
+    pub(crate) fn get(&self, key: &ObjectKey) -> Option<&Footprint> {
+        self.all.get(key)
+    }
+
+    /// The Gateways on which an object is known to have an effect.
+    pub(crate) fn gateways_of(&self, key: &ObjectKey) -> Vec<GatewayKey> {
+        let gateways = self
+            .get(key)
+            .into_iter()
+            .flat_map(|footprint| footprint.of_kind(Kind::Gateway));
+        gateways
+            .map(|key| GatewayKey::new(&key.namespace, &key.name))
+            .collect()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.all.keys()
+    }
+
+    pub(crate) fn referring_to<'a>(
+        &'a self,
+        key: &ObjectKey,
+    ) -> impl Iterator<Item = (&'a ObjectKey, &'a Footprint)> + use<'a> {
+        self.by_reference
+            .of(key)
+            .filter_map(|key| self.all.get_key_value(key))
+    }
+
+    /// The objects that can affect the requests of a Gateway.
+    pub(crate) fn near<'a>(
+        &'a self,
+        gateway: &GatewayKey,
+    ) -> impl Iterator<Item = (&'a ObjectKey, &'a Footprint)> + use<'a> {
+        let inherited = self
+            .above_gateways
+            .iter()
+            .filter_map(|key| self.all.get_key_value(key));
+        self.referring_to(&gateway_object(gateway)).chain(inherited)
+    }
+
+    /// The Ingresses with a host in some areas, on whichever Gateway. Cost: O(held Ingresses).
+    pub(crate) fn ingresses_in<'a>(
+        &'a self,
+        areas: &'a Areas,
+    ) -> impl Iterator<Item = &'a ObjectKey> {
+        let from_first = self.all.range(Kind::Ingress.object("", "")..);
+        let ingresses = from_first.take_while(|(key, _)| Kind::of(key) == Some(Kind::Ingress));
+        ingresses
+            .filter(|(_, footprint)| areas.overlaps(&footprint.areas))
+            .map(|(key, _)| key)
+    }
+
+    pub(crate) fn set(&mut self, key: &ObjectKey, new: Option<Footprint>) {
+        let old = self.all.remove(key);
+        self.above_gateways.remove(key);
+        let is_above = |new: &Footprint| {
+            new.of_kind(Kind::GatewayClass)
+                .chain(new.of_kind(Kind::Tenant))
+                .next()
+                .is_some()
+        };
+        self.above_gateways
+            .extend(new.as_ref().is_some_and(is_above).then(|| key.clone()));
+        for (footprint, is_linked) in old
+            .iter()
+            .map(|old| (old, false))
+            .chain(new.iter().map(|new| (new, true)))
+        {
+            for reference in &footprint.references {
+                self.by_reference.set(reference, key, is_linked);
+                if !footprint.is_plain {
+                    self.restricted_by_reference.set(reference, key, is_linked);
+                }
+            }
+        }
+        self.all.extend(new.map(|new| (key.clone(), new)));
+    }
+}
+
+/// The empty host stands for a rule without a host, and for a default backend without rules.
+pub(crate) fn ingress_hosts<'v>(key: &ObjectKey, version: &'v Version) -> Vec<&'v str> {
+    match version.rules() {
+        _ if Kind::of(key) != Some(Kind::Ingress) || !version.exists() => Vec::new(),
+        [] => vec![""],
+        rules => rules
+            .iter()
+            .map(|rule| rule["host"].as_str().unwrap_or_default())
+            .collect(),
+    }
+}

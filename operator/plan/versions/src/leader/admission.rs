@@ -1,0 +1,197 @@
+//! Decides whether a live version is held.
+
+use std::collections::BTreeSet;
+
+use api::mutation::Mutation;
+use api::rollout::can_be_held;
+use api::{Kind, ObjectKey};
+use api_snapshot::RoutingSnapshot;
+use api_snapshot::hold::Pin;
+use operator_objects::spec::Event;
+use operator_objects::version::Version;
+
+use super::Leader;
+use crate::batch_members::may_be_member;
+use crate::batches;
+use crate::committed::{Spec, committed_spec};
+use crate::context::Context;
+use crate::holds::{Held, Hold};
+use crate::last_good::Kept;
+use crate::review::Occasion;
+use crate::store::{Scope, Store, Switch};
+use crate::update::{FollowUp, Update};
+
+impl Leader {
+    /// Holds the live versions that must wait, and serves the others.
+    pub(crate) fn receive(
+        &mut self,
+        store: &mut Store,
+        committed: &RoutingSnapshot,
+        events: Vec<Event>,
+        has_other_unread: bool,
+    ) -> Update {
+        let mut follow_up = follow_up(store.kept(), &events);
+        let (mut admitted, mut held, mut deleted) = (
+            Vec::with_capacity(events.len()),
+            BTreeSet::new(),
+            BTreeSet::new(),
+        );
+        for event in events {
+            let (key, context) = (event.key(), Context::new(committed, store, self.clock));
+            self.note_event(context, &key, &event);
+            let is_held = match &event {
+                Event::Apply(object) => {
+                    let meta = object.meta();
+                    // An object that is created again has no earlier version, unless a Rollback
+                    // has revived it.
+                    let is_recreated = meta.stored.0.is_some()
+                        && deleted.remove(&key)
+                        && !self.holds.contains(&key);
+                    let author = meta.changed_by.as_ref().map(|by| by.manager.clone());
+                    !is_recreated && self.try_hold(context, &key, meta.stored.0.clone(), author)
+                }
+                Event::Delete(_) => {
+                    deleted.insert(key.clone());
+                    self.try_hold(context, &key, None, None)
+                }
+                Event::Forget(_) => self.try_hold(context, &key, None, None),
+                Event::Reject(_) => false,
+            };
+            if is_held {
+                store.set_read(&key);
+                if store.model().index.rejected(&key).is_some() {
+                    self.stages.interrupt_for(&key);
+                    admitted.extend(Switch::to(&key, committed_spec(committed, &key)).event());
+                }
+            } else {
+                admitted.push(event);
+            }
+            if self.holds.contains(&key) {
+                held.insert(key);
+            } else {
+                held.remove(&key);
+            }
+        }
+        store.apply(admitted);
+        let translated = self.translate(store, Scope::Fair);
+        let mut update = self.conclude(store, committed, Occasion::Events, translated, &[]);
+        if has_other_unread && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
+            follow_up = FollowUp::Reconcile;
+        }
+        (update.outcome.held, update.outcome.follow_up) = (held, follow_up);
+        update
+    }
+
+    fn note_event(&mut self, context: Context<'_>, key: &ObjectKey, event: &Event) {
+        self.review.note_event(context, key, event);
+        match Kind::of(key) {
+            Some(Kind::EndpointSlice) => return,
+            Some(Kind::Rollback) => self.rollbacks.check_again(),
+            Some(Kind::ReferenceGrant | Kind::BackendTlsPolicy) => {
+                self.stages.interrupt_users_of(&key.namespace);
+            }
+            _ => {}
+        }
+        self.inputs_changed_at = self.clock.now;
+    }
+
+    /// Holds a live version, or returns false if it must be served now.
+    pub(super) fn try_hold(
+        &mut self,
+        context: Context<'_>,
+        key: &ObjectKey,
+        live: Spec,
+        author: Option<String>,
+    ) -> bool {
+        self.holds.set_end(key, None);
+        let may_wait = can_be_held(key)
+            && context.has_history()
+            && (may_be_member(live.as_deref()) || context.store.is_staged(&key.namespace))
+            && !context.store.specs().is_omitted(key);
+        if !may_wait && !self.holds.contains(key) {
+            return false;
+        }
+        let new = Version::of(live.as_deref());
+        for mate in batches::reopened_by(context, &self.holds, key, &new) {
+            if self.holds.is_staged(&mate) {
+                self.stages.interrupt_for(&mate);
+            }
+            self.holds.set_hold(&mate, Hold::Batch);
+        }
+        let old = self.holds.remove(key);
+        let hold = match old.as_ref().map(|old| &old.hold) {
+            Some(Hold::Pinned(pin)) if keeps_pin(pin, &new) => Some(Hold::Pinned(pin.clone())),
+            _ if may_wait && new.exists() => {
+                self.reason_to_wait(context, key, old.as_ref(), (&live, &new))
+            }
+            _ => None,
+        };
+        if let Some(old) = old.filter(|old| old.hold == Hold::Trial && hold != Some(Hold::Trial)) {
+            self.stages.supersede(key, &old.live);
+        }
+        self.batches.note_member(context, &self.holds, key, &new);
+        hold.map(|hold| self.holds.hold(key, live, author, hold))
+            .is_some()
+    }
+
+    /// The batch or the stage for which a new live version waits.
+    fn reason_to_wait(
+        &self,
+        context: Context<'_>,
+        key: &ObjectKey,
+        old: Option<&Held>,
+        (live, new): (&Spec, &Version),
+    ) -> Option<Hold> {
+        let served = context.committed_version(key);
+        let has_left_batch = old.is_some_and(|old| old.hold.is_staged() && old.live == *live);
+        if !has_left_batch
+            && batches::new_id(new, &served).is_some()
+            && !Mutation::IgnoreBatch.is_active()
+        {
+            return Some(Hold::Batch);
+        }
+        if !context.needs_stage(key, new, &served) {
+            return None;
+        }
+        let Some(tried) = old.filter(|old| old.hold == Hold::Trial) else {
+            return Some(Hold::Queued);
+        };
+        if tried.version().is_like_with_labels(new) {
+            return Some(Hold::Trial);
+        }
+        // If all shards serve the tried version, a return to the committed one would take its
+        // requests away.
+        let trial = self.stages.trial_of(key);
+        trial
+            .is_none_or(|trial| trial.may_have_canary(self.review.footprints(), key))
+            .then_some(Hold::Queued)
+    }
+}
+
+/// The work that events cause for the committed entries of unreadable objects.
+fn follow_up(kept: Kept<'_>, events: &[Event]) -> FollowUp {
+    if !kept.keeps_entries() && !kept.waits_for_unread() {
+        return FollowUp::None;
+    }
+    let keys = || events.iter().map(Event::key);
+    if keys().any(|key| kept.keeps_because_of(&key)) {
+        return FollowUp::Reconcile;
+    }
+    let grants = keys().filter(|key| Kind::of(key) == Some(Kind::ReferenceGrant));
+    let gateways: BTreeSet<_> = grants
+        .flat_map(|grant| kept.kept_rules_into(&grant.namespace))
+        .collect();
+    if gateways.is_empty() {
+        FollowUp::None
+    } else {
+        FollowUp::Replan(gateways)
+    }
+}
+
+/// Whether a pin outlasts a new live version. The review can still end it.
+fn keeps_pin(pin: &Pin, live: &Version) -> bool {
+    match pin {
+        Pin::Reverted { digest, .. } => live.digest() == *digest,
+        Pin::Rollback { is_revived, .. } => live.exists() || *is_revived,
+    }
+}

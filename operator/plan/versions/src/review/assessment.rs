@@ -1,0 +1,308 @@
+//! Translates the live and the served versions of some objects, so that `operator-effects` can compare them.
+//!
+//! Only the objects and what they need are translated again. The rules around them are taken from the real translation.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::{GatewayKey, Kind, ObjectKey};
+use api_snapshot::config::RuleSpec;
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, reach};
+use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
+use operator_neighbourhood::{Neighbourhood, Replacements};
+use operator_translate::FilterMistakes;
+
+use super::Judge;
+use super::missing_filters::KnownFilters;
+use crate::committed::{Spec, decode_stored};
+use crate::holds::Hold;
+use crate::stages::Stages;
+
+/// Unchanged routes of one Gateway in a comparison, and further ones for each compared object.
+const NEIGHBOURS_MAX: usize = 2000;
+const NEIGHBOURS_PER_OBJECT: usize = 4;
+
+/// Some objects, each with its stored spec in one state.
+pub(crate) type VersionSet = BTreeMap<ObjectKey, Spec>;
+
+/// Some translated states that differ in the same objects.
+pub(super) struct Assessment {
+    /// What the user has meant. Its restrictions must hold.
+    pub(super) reference: State,
+    /// The held versions among the live ones.
+    pub(super) mixture: State,
+    /// Another mixture, such as that of a canary.
+    pub(super) alternative: Option<State>,
+    /// Where the states differ.
+    pub(super) differing: BTreeMap<GatewayKey, Areas>,
+    /// The Gateways for which rules or objects are missing.
+    pub(super) partial: BTreeSet<GatewayKey>,
+}
+
+impl Assessment {
+    /// Compares the reference with another state.
+    pub(super) fn compare(&self, after: &State, third: Option<&State>) -> Comparison {
+        let before = &self.reference;
+        let mut comparison = Subject {
+            third,
+            ..Subject::new(before, after)
+        }
+        .compare();
+        if let Some(certain) = without_widened_matches(before) {
+            let further = Subject::new(&certain, after)
+                .compare()
+                .differences
+                .into_iter();
+            comparison
+                .differences
+                .extend(further.filter(|difference| !difference.losses.is_empty()));
+        }
+        let none = Entries::new();
+        comparison
+            .unknown
+            .extend(self.partial.iter().map(|gateway| {
+                let [before, after] =
+                    [before, after].map(|state| state.get(gateway).unwrap_or(&none));
+                Unknown {
+                    gateway: gateway.clone(),
+                    cause: Cause::TooMany,
+                    can_hide_loss: Areas::changes_restrictions_or_routing(before, after),
+                }
+            }));
+        comparison
+    }
+}
+
+/// The entries that all shards serve, without the rules outside of some areas. Cost: O(entries).
+pub(super) fn active_entries(
+    committed: &RoutingSnapshot,
+    gateway: &GatewayKey,
+    areas: &Areas,
+) -> Entries {
+    let all = committed.whole(gateway).map(|whole| whole.entries());
+    let near = all
+        .iter()
+        .flat_map(|all| all.iter())
+        .filter_map(|(key, value)| {
+            let key = decode("entry key", key).ok()?;
+            let is_rule = matches!(key, GatewayEntryKey::Rule(..));
+            if is_rule && !reach::has_host(value, |host| areas.has_host(host)) {
+                return None;
+            }
+            let entry = decode("entry", value).ok()?;
+            (!is_rule || areas.selects(&entry)).then_some((key, entry))
+        });
+    near.collect()
+}
+
+/// A widened match takes more requests than its author has meant, and so hides the restrictions of the rules behind it. `None` without
+/// such matches.
+fn without_widened_matches(state: &State) -> Option<State> {
+    // The conditions of gRPC refer to the positions of matches.
+    let is_widened = |rule: &RuleSpec| !rule.widened.is_empty() && rule.grpc.is_empty();
+    state
+        .values()
+        .flat_map(Entries::values)
+        .find(|entry| matches!(entry, GatewayEntry::Rule(rule) if is_widened(rule)))?;
+    let mut certain = state.clone();
+    for entries in certain.values_mut() {
+        entries.retain(|_, entry| match entry {
+            GatewayEntry::Rule(rule) if is_widened(rule) => {
+                for position in std::mem::take(&mut rule.widened).into_iter().rev() {
+                    rule.matches.remove(position.into());
+                }
+                !rule.matches.is_empty()
+            }
+            _ => true,
+        });
+    }
+    Some(certain)
+}
+
+impl Judge<'_> {
+    /// Translates the live state, that of most shards, and that of a canary if it is a third one.
+    pub(super) fn assess_shards(&self, stages: &Stages, group: &BTreeSet<ObjectKey>) -> Assessment {
+        let [live, served] = self.versions_of(group);
+        let tried = live.iter().filter_map(|(key, spec)| {
+            let spec = if self.holds.has(key, &Hold::Trial) {
+                spec
+            } else {
+                stages.trial_of(key)?.superseded(key)?
+            };
+            Some((key.clone(), spec.clone()))
+        });
+        let mut on_canary = served.clone();
+        on_canary.extend(tried);
+        let has_fallback = || group.iter().any(|key| self.context.store.falls_back(key));
+        let has_canary = on_canary != served && (on_canary != live || has_fallback());
+        self.assess(group, [&live, &served], has_canary.then_some(&on_canary))
+    }
+
+    /// The live and the served versions of those objects that are held.
+    pub(super) fn versions_of(&self, keys: &BTreeSet<ObjectKey>) -> [VersionSet; 2] {
+        let held = keys
+            .iter()
+            .filter_map(|key| self.holds.all().get_key_value(key));
+        let live = held
+            .clone()
+            .map(|(key, held)| (key.clone(), held.live.clone()));
+        let served = held.map(|(key, _)| (key.clone(), self.context.store.served_spec(key)));
+        [live.collect(), served.collect()]
+    }
+
+    /// Translates the `subjects` with the versions of each state. Other objects among these versions
+    /// count only if the subjects need them.
+    pub(super) fn assess(
+        &self,
+        subjects: &BTreeSet<ObjectKey>,
+        [reference, mixture]: [&VersionSet; 2],
+        alternative: Option<&VersionSet>,
+    ) -> Assessment {
+        let decoded = |specs: &VersionSet| {
+            let objects = specs.iter().map(|(key, spec)| {
+                (
+                    key.clone(),
+                    spec.as_ref().and_then(|bytes| decode_stored(key, bytes)),
+                )
+            });
+            objects.collect::<Replacements>()
+        };
+        let sides = [reference, mixture].into_iter().chain(alternative);
+        let sides: Vec<_> = sides.map(decoded).collect();
+        let model = self.context.store.model();
+        let copies =
+            Neighbourhood::around(model, &sides.iter().collect::<Vec<_>>(), subjects.clone());
+        let translate = |(position, side)| {
+            // The reference is what the user has meant: no fallback, and a rule with a mistake keeps its requests.
+            let is_reference = position == 0;
+            let settings = operator_translate::Settings {
+                keeps_dropped_rules: is_reference,
+                ..self.context.translation.settings().clone()
+            };
+            copies.translate_with(side, settings, !is_reference)
+        };
+        let translated: Vec<_> = sides.iter().enumerate().map(translate).collect();
+        let known = KnownFilters::new(
+            self.context.committed,
+            self.holds,
+            &translated[0].index,
+            &translated[1].index,
+        );
+        let states = translated.iter().map(|scratch| {
+            let mut state = scratch.state();
+            FilterMistakes::find(&scratch.index, &state)
+                .mark(&mut state, |missing| known.meant_by(missing));
+            state
+        });
+        let mut states: Vec<_> = states.collect();
+        let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
+        let covering = model.members_covering_changed_hosts(&states);
+        for gateway in covering.keys() {
+            if !states.iter().any(|state| state.contains_key(gateway)) {
+                let entries = self.context.translation.entries_without_rules(gateway);
+                states
+                    .iter_mut()
+                    .for_each(|state| _ = state.insert(gateway.clone(), entries.clone()));
+            }
+        }
+        for gateway in states
+            .iter()
+            .flat_map(State::keys)
+            .cloned()
+            .collect::<BTreeSet<_>>()
+        {
+            let (mut areas, mut differing) = (
+                covering.get(&gateway).cloned().unwrap_or_default(),
+                Areas::default(),
+            );
+            let reference = states[0].get(&gateway).unwrap_or(&none);
+            for other in states[1..]
+                .iter()
+                .map(|state| state.get(&gateway).unwrap_or(&none))
+            {
+                let between = Areas::between(reference, other);
+                differing.extend(&between);
+                if Areas::changes_restrictions_or_routing(reference, other) {
+                    areas.extend(&between);
+                }
+            }
+            let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects.len();
+            let (neighbours, is_complete) = self.neighbours(&gateway, &areas, &copies, routes_max);
+            for entries in states
+                .iter_mut()
+                .filter_map(|state| state.get_mut(&gateway))
+            {
+                entries.extend(neighbours.clone());
+            }
+            partial.extend((!is_complete || copies.is_partial).then(|| gateway.clone()));
+            all_areas.insert(gateway, differing);
+        }
+        if covering.keys().any(|member| partial.contains(member)) {
+            partial.extend(
+                all_areas
+                    .keys()
+                    .filter(|gateway| !SharedHost::changed(gateway, &states).is_empty())
+                    .cloned(),
+            );
+        }
+        model.set_host_owners(&mut states);
+        let mut states = states.into_iter();
+        Assessment {
+            reference: states.next().unwrap_or_default(),
+            mixture: states.next().unwrap_or_default(),
+            alternative: states.next(),
+            differing: all_areas,
+            partial,
+        }
+    }
+
+    /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of the Gateway), but only those with
+    /// the hosts are decoded.
+    fn neighbours(
+        &self,
+        gateway: &GatewayKey,
+        areas: &Areas,
+        copies: &Neighbourhood,
+        routes_max: usize,
+    ) -> (Entries, bool) {
+        if areas.is_empty() {
+            return (Entries::new(), true);
+        }
+        let is_near = |rule: &[u8]| {
+            reach::has_host(rule, |host| areas.has_host(host))
+                && decode("entry", rule).is_ok_and(|rule| areas.selects(&rule))
+        };
+        let mut routes = self
+            .context
+            .translation
+            .routes_with_rule(gateway, is_near)
+            .filter(|route| !copies.contains(&route.object()));
+        let mut entries: Entries = routes
+            .by_ref()
+            .take(routes_max)
+            .flat_map(|route| self.context.translation.entries_of_route(gateway, route))
+            .collect();
+        let is_complete = routes.next().is_none();
+        let namespaces = entries.keys().filter_map(|key| match key {
+            GatewayEntryKey::Rule(route, _) => Some(route.namespace.clone()),
+            _ => None,
+        });
+        for namespace in namespaces.collect::<BTreeSet<_>>() {
+            // The copies have the policies of their own namespaces, in the version of each state.
+            if !copies.contains(&Kind::Namespace.object("", &namespace)) {
+                entries.extend(
+                    self.context
+                        .translation
+                        .entries_of_guest(gateway, &namespace),
+                );
+            }
+        }
+        let kept = self
+            .context
+            .store
+            .kept()
+            .entries_of(gateway)
+            .filter(|(key, rule)| !matches!(key, GatewayEntryKey::Rule(..)) || areas.selects(rule));
+        entries.extend(kept.map(|(key, entry)| (key.clone(), entry.clone())));
+        (entries, is_complete)
+    }
+}

@@ -1,0 +1,264 @@
+//! Marks the held objects and the fallbacks that a change can concern. Only these are reviewed.
+
+use std::collections::BTreeSet;
+
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, encode};
+use operator_effects::{Areas, SharedHost};
+use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::version::Version;
+use operator_translate::GatewayChange;
+
+use super::assessment::active_entries;
+use super::revivals::committed_without_rules;
+use super::{Occasion, Review};
+use crate::committed::committed_gateway;
+use crate::context::Context;
+use crate::holds::Holds;
+use crate::store::Translated;
+
+impl Review {
+    /// Marks the objects whose live version an event can affect without a change of the served entries.
+    pub(crate) fn note_event(&mut self, context: Context<'_>, key: &ObjectKey, event: &Event) {
+        let kind = Kind::of(key);
+        self.may_have_lost_requests |=
+            matches!(event, Event::Delete(_)) && kind != Some(Kind::EndpointSlice);
+        let new = match event {
+            _ if self.footprints.is_empty() => return,
+            Event::Apply(object) => object.targets(),
+            Event::Reject(rejected) => &rejected.policy.targets,
+            Event::Delete(_) | Event::Forget(_) => &[],
+        };
+        let namespace = Kind::Namespace.object("", &key.namespace);
+        let old = context
+            .index
+            .extension(key)
+            .into_iter()
+            .flat_map(Object::targets);
+        let targets = old.chain(new).map(|target| match target.selector {
+            Some(_) => namespace.clone(),
+            None => target.key_in(&key.namespace),
+        });
+        let mut inputs: Vec<_> = targets.collect();
+        // A held policy refers to this key if it has a selector for such objects.
+        inputs.push(ObjectKey::new(&key.group, &key.kind, &key.namespace, ""));
+        if let Event::Apply(object) = event {
+            // It can begin to use a held RouteFilter, or a Service with a held BackendPolicy.
+            let filters = object
+                .references()
+                .into_iter()
+                .filter_map(|reference| match reference {
+                    Reference::Filter(filter) => Some(filter),
+                    _ => None,
+                });
+            let stored = Version::of(object.meta().stored.0.as_deref());
+            for used in filters.chain(stored.dependencies(&key.namespace)) {
+                self.mark_referring(&used, Some(Kind::BackendPolicy));
+                self.marked.extend(self.footprints.get(&used).map(|_| used));
+            }
+        }
+        match kind {
+            Some(Kind::EndpointSlice | Kind::Rollback | Kind::ShardPool) => return,
+            Some(Kind::Ingress) => {
+                let others = self
+                    .footprints
+                    .referring_to(&namespace)
+                    .map(|(other, _)| other);
+                inputs.extend(others.filter(|other| other.kind == key.kind).cloned());
+            }
+            Some(Kind::Namespace) => inputs.push(key.clone()),
+            _ if key.namespace.is_empty() || context.store.model().ingresses.is_config(key) => {
+                inputs.extend(self.footprints.keys().cloned());
+            }
+            _ => inputs.push(key.clone()),
+        }
+        for input in inputs {
+            self.mark_referring(&input, None);
+            self.marked
+                .extend(self.footprints.get(&input).map(|_| input));
+        }
+    }
+
+    /// Marks the objects near the Gateways of an interrupted stage. The active entries can have
+    /// rules that were deleted during the stage.
+    pub(crate) fn note_interruption(&mut self, gateways: &[GatewayKey]) {
+        self.may_have_lost_requests = true;
+        let near = gateways
+            .iter()
+            .flat_map(|gateway| self.footprints.near(gateway));
+        self.marked.extend(near.map(|(key, _)| key.clone()));
+    }
+
+    /// Marks the objects near the changed entries, and remembers the replaced entries.
+    pub(crate) fn note_changes(
+        &mut self,
+        context: Context<'_>,
+        holds: &mut Holds,
+        translated: &Translated,
+        occasion: Occasion,
+    ) {
+        holds.submit_for_review(&mut self.marked);
+        let fallbacks = translated
+            .fallbacks
+            .iter()
+            .filter(|route| context.translation.falls_back(route));
+        self.marked.extend(fallbacks.map(RouteKey::object));
+        self.note_ingresses_near(context, translated);
+        // A stage, a Rollback and a reversal take requests away on purpose.
+        let is_remembered = |key: &GatewayEntryKey| match (occasion, key) {
+            (Occasion::Stage | Occasion::Reconciliation, _) => false,
+            (Occasion::BatchOrRollback, GatewayEntryKey::Rule(route, _)) => {
+                !holds.is_pinned(&route.object().source())
+            }
+            (Occasion::BatchOrRollback | Occasion::Events, _) => true,
+        };
+        let mut gone = BTreeSet::new();
+        for (gateway, change) in &translated.changes.gateways {
+            let is_watched =
+                self.footprints.near(gateway).next().is_some() || !self.marked.is_empty();
+            if change.removed && is_remembered(&GatewayEntryKey::Gateway) {
+                if is_watched || context.store.is_staged(&gateway.namespace) {
+                    for (key, old) in
+                        active_entries(context.committed, gateway, &Areas::everything())
+                    {
+                        if matches!(key, GatewayEntryKey::Rule(..)) && is_remembered(&key) {
+                            self.replaced.note(gateway, &key, Some(old), None);
+                        }
+                    }
+                } else {
+                    gone.insert(gateway);
+                }
+            }
+            self.note_entries(context, gateway, change, is_watched, &is_remembered);
+            self.note_rules(change);
+        }
+        self.replaced.forget_gateways(&gone);
+    }
+
+    /// Unless a Gateway `is_watched`, only those entries are decoded that a later change can succeed.
+    fn note_entries(
+        &mut self,
+        context: Context<'_>,
+        gateway: &GatewayKey,
+        change: &GatewayChange,
+        is_watched: bool,
+        is_remembered: &dyn Fn(&GatewayEntryKey) -> bool,
+    ) {
+        let (committed, mut areas) = (context.committed, Areas::default());
+        for (key, new) in &change.ops {
+            let may_have_successor = match key {
+                GatewayEntryKey::Rule(route, _) => {
+                    is_watched || context.store.is_staged(&route.namespace)
+                }
+                // The routes that it takes requests from can be in any namespace.
+                GatewayEntryKey::Listener(_) => committed.gateway(gateway).is_some(),
+                _ => false,
+            } && is_remembered(key);
+            if !is_watched && !may_have_successor {
+                continue;
+            }
+            let old = committed.whole(gateway).and_then(|chain| {
+                decode::<GatewayEntry>("entry", chain.tip_value(&encode(key))?).ok()
+            });
+            for entry in old.iter().chain(new) {
+                match entry {
+                    GatewayEntry::Gateway(_) => {}
+                    // Otherwise, each new domain would review the held routes of all others.
+                    GatewayEntry::Listener(listener) if listener.hostname.is_some() => {
+                        areas.add_place(listener.hostname.as_deref(), "/");
+                    }
+                    GatewayEntry::Policy(policy) if let Some(route) = policy.target.route() => {
+                        context
+                            .translation
+                            .rules_of_route(gateway, route)
+                            .for_each(|rule| areas.add(&rule));
+                    }
+                    _ => areas.add(entry),
+                }
+            }
+            if may_have_successor {
+                self.replaced.note(gateway, key, old, new.as_ref());
+            }
+        }
+        let near = self.footprints.near(gateway).filter(|(_, footprint)| {
+            change.removed
+                || !areas.is_empty()
+                    && (footprint.areas.is_empty() || areas.overlaps(&footprint.areas))
+        });
+        self.marked.extend(near.map(|(key, _)| key.clone()));
+    }
+
+    /// Marks the held policies, RouteFilters and BackendPolicies of changed rules. Their footprints
+    /// have no Gateway, and a new listener can give a rule its first requests.
+    fn note_rules(&mut self, change: &GatewayChange) {
+        if self.footprints.is_empty() {
+            return;
+        }
+        let mut with_filters = BTreeSet::new();
+        for (key, entry) in &change.ops {
+            let GatewayEntryKey::Rule(route, _) = key else {
+                continue;
+            };
+            self.mark_referring(&route.object(), None);
+            for backend in entry.iter().flat_map(GatewayEntry::backends) {
+                self.mark_referring(&backend.object(), Some(Kind::BackendPolicy));
+            }
+            if matches!(entry, Some(GatewayEntry::Rule(rule)) if !rule.filters.is_empty()) {
+                with_filters.insert(&route.namespace);
+            }
+        }
+        for namespace in with_filters {
+            self.mark_referring(
+                &Kind::Namespace.object("", namespace),
+                Some(Kind::RouteFilter),
+            );
+        }
+    }
+
+    /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address. One can get the requests of the other.
+    fn note_ingresses_near(&mut self, context: Context<'_>, translated: &Translated) {
+        if self.footprints.is_empty()
+            || self
+                .footprints
+                .ingresses_in(&Areas::everything())
+                .next()
+                .is_none()
+        {
+            return;
+        }
+        let mut areas = Areas::default();
+        for (gateway, change) in &translated.changes.gateways {
+            if context.translation.sharing(gateway).is_none()
+                && committed_gateway(context.committed, gateway)
+                    .is_none_or(|spec| spec.sharing.is_none())
+            {
+                continue;
+            }
+            let has_other_listeners = change.removed
+                || change
+                    .ops
+                    .iter()
+                    .any(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)));
+            let old =
+                has_other_listeners.then(|| committed_without_rules(context.committed, gateway));
+            let new = context.translation.entries_without_rules(gateway);
+            for host in old.iter().chain([&new]).flat_map(SharedHost::all_of) {
+                areas.add_place(host.hostname.as_deref(), "/");
+            }
+        }
+        if !areas.is_empty() {
+            self.marked
+                .extend(self.footprints.ingresses_in(&areas).cloned());
+        }
+    }
+
+    /// Marks the objects with two versions that refer to an object; with `kind`, only those of it.
+    fn mark_referring(&mut self, key: &ObjectKey, kind: Option<Kind>) {
+        let referring = self.footprints.referring_to(key).map(|(other, _)| other);
+        self.marked.extend(
+            referring
+                .filter(|other| kind.is_none() || Kind::of(other) == kind)
+                .cloned(),
+        );
+    }
+}

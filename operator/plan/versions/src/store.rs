@@ -1,0 +1,282 @@
+//! The served version of each object, and its translation. The leader chooses these versions.
+
+mod admitted;
+pub(crate) mod authorizers;
+mod environment;
+pub(crate) mod fallbacks;
+mod specs;
+mod translating;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use api::{BackendKey, GatewayKey, ObjectKey, RouteKey, TenantId};
+use api_pool::rollback::RolloutMode;
+use api_snapshot::{Delta, Epoch, Level, RoutingSnapshot, decode, encode};
+use operator_index::{Dirty, Index};
+use operator_ingress::Served;
+use operator_neighbourhood::Model;
+use operator_objects::Unread;
+use operator_objects::spec::{Event, Object};
+use operator_translate::{ServedAs, Translation};
+
+pub use self::environment::Environment;
+use self::specs::Specs;
+pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
+pub use self::translating::{ChangedTenants, References};
+pub(crate) use self::translating::{Scope, Translated};
+use crate::committed::{Spec, committed_spec, decode_stored};
+use crate::last_good::{Kept, LastGood, Unreadable};
+
+/// The objects in their served versions.
+#[derive(Debug)]
+pub(crate) struct Store {
+    model: Model,
+    specs: Specs,
+    last_good: LastGood,
+    /// Whether the translation has followed all changes of the index, except those in `outdated`.
+    is_translated: bool,
+    /// The objects for the next translation. The index may no longer list them.
+    outdated: Dirty,
+    /// The rollout of the main pool, for the tenants without their own.
+    rollout: RolloutMode,
+    /// The tenants with a Gateway in an additional pool that stages its changes.
+    staged_tenants: BTreeSet<TenantId>,
+    /// The Gateways that shards serve from a lost state.
+    adopted: BTreeMap<GatewayKey, ServedAs>,
+}
+
+/// A version that the index gets without an event.
+pub(crate) struct Switch {
+    pub(crate) key: ObjectKey,
+    pub(crate) spec: Spec,
+    pub(crate) author: Option<String>,
+}
+
+impl Switch {
+    pub(crate) fn to(key: &ObjectKey, spec: Spec) -> Self {
+        Self {
+            key: key.clone(),
+            spec,
+            author: None,
+        }
+    }
+
+    /// `None` if this release cannot read the spec.
+    pub(crate) fn event(&self) -> Option<Event> {
+        let Some(bytes) = &self.spec else {
+            return Some(Event::Delete(self.key.clone()));
+        };
+        let mut object = decode_stored(&self.key, bytes)?;
+        object.meta_mut().stored.0.clone_from(&self.spec);
+        Some(Event::Apply(object))
+    }
+}
+
+impl Store {
+    pub(crate) fn new(settings: operator_translate::Settings) -> Self {
+        Self {
+            model: Model {
+                index: Index::new().with_main_pool(settings.pool.clone()),
+                ingresses: Served::default(),
+                translation: Translation::with(settings),
+            },
+            specs: Specs::default(),
+            last_good: LastGood::default(),
+            is_translated: false,
+            outdated: Dirty::default(),
+            rollout: RolloutMode::Direct,
+            staged_tenants: BTreeSet::new(),
+            adopted: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn model(&self) -> &Model {
+        &self.model
+    }
+
+    pub(crate) fn specs(&self) -> &Specs {
+        &self.specs
+    }
+
+    pub(crate) fn kept(&self) -> Kept<'_> {
+        self.last_good.beside(&self.model)
+    }
+
+    pub(crate) fn is_translated(&self) -> bool {
+        self.is_translated
+    }
+
+    /// What the next commit stores. In a stage, it is the version of the shards other than the canary.
+    pub(crate) fn served_spec(&self, key: &ObjectKey) -> Spec {
+        self.specs.desired().value(&encode(key)).map(Arc::from)
+    }
+
+    pub(crate) fn falls_back(&self, key: &ObjectKey) -> bool {
+        RouteKey::of(key).is_some_and(|route| self.model.translation.falls_back(&route))
+    }
+
+    pub(crate) fn is_staged(&self, namespace: &str) -> bool {
+        let index = &self.model.index;
+        let mut tenants = index
+            .tenants_selecting(namespace)
+            .take(1)
+            .chain([api_pool::DEFAULT_TENANT]);
+        let own = tenants.find_map(|name| index.tenant(name)?.spec.rollout);
+        let is_pool_staged = || {
+            self.rollout == RolloutMode::Staged
+                || self.staged_tenants.contains(&index.tenant_of(namespace))
+        };
+        own.map_or_else(is_pool_staged, |own| own == RolloutMode::Staged)
+    }
+
+    /// Stores the first objects. The next translation must be one of all objects.
+    pub(crate) fn load(&mut self, events: Vec<Event>) {
+        self.is_translated = false;
+        for event in events {
+            let is_deleted = matches!(event, Event::Delete(_));
+            let dirty = self.model.index.apply(self.specs.record(event));
+            if is_deleted {
+                self.outdated.merge(dirty);
+            }
+        }
+    }
+
+    /// Stores changed objects for the next translation.
+    pub(crate) fn apply(&mut self, events: Vec<Event>) {
+        for event in events {
+            // Also an equal version replaces the stored spec, which then lacks the former targets.
+            if let Event::Apply(policy @ Object::RequestPolicy(_)) = &event {
+                self.outdated.policies.insert(policy.key());
+            }
+            if let Event::Delete(key) = &event {
+                self.model.translation.stop_keeping_room(key);
+            }
+            self.outdated
+                .merge(self.model.index.apply(self.specs.record(event)));
+        }
+    }
+
+    /// Gives the index other versions. An object that is unread or rejected stays so.
+    pub(crate) fn switch(&mut self, switches: &[Switch]) {
+        for switch in switches {
+            let key = &switch.key;
+            // The spec must be in the next revision, also if no entry changes.
+            self.model.translation.touch_large_change(&key.namespace);
+            let is_unread = self.model.index.stands_in(key);
+            let rejection = self.model.index.rejected(key).cloned().map(Event::Reject);
+            self.apply(switch.event().into_iter().chain(rejection).collect());
+            if is_unread {
+                self.model.index.set_unread(key);
+            }
+        }
+    }
+
+    /// Keeps the committed spec of an object whose entries only a canary serves.
+    pub(crate) fn keep_committed_spec(&mut self, committed: &RoutingSnapshot, key: &ObjectKey) {
+        self.specs.store(key, committed_spec(committed, key));
+    }
+
+    /// Notes that the source has read an object, although the index does not get that version.
+    pub(crate) fn set_read(&mut self, key: &ObjectKey) {
+        self.outdated.merge(self.model.index.set_read(key));
+    }
+
+    pub(crate) fn set_unread(&mut self, key: &ObjectKey) {
+        self.model.index.set_unread(key);
+    }
+
+    /// Takes over the committed format level, and the last valid versions of the objects that are
+    /// rejected or unread. Cost: O(objects).
+    pub(crate) fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+        let (index, outdated) = (&mut self.model.index, &mut self.outdated);
+        self.is_translated &= !self.specs.restore(committed, index, unread, outdated);
+        outdated.merge(index.set_default_auth_headers(authorizers::default_of(committed)));
+    }
+
+    /// Makes the Ingresses wait whose inputs are unread.
+    pub(crate) fn wait_for(&mut self, unread: &Unread) {
+        self.model.ingresses.wait_for(&mut self.model.index, unread);
+    }
+
+    fn unreadable<'a>(
+        &'a self,
+        committed: &'a RoutingSnapshot,
+        unread: &'a Unread,
+        is_held: &'a dyn Fn(&ObjectKey) -> bool,
+    ) -> Unreadable<'a> {
+        let index = &self.model.index;
+        let has_known_state = move |key: &ObjectKey| {
+            is_held(key) || index.stands_in(key) && self.served_spec(key).is_none()
+        };
+        Unreadable::new(
+            committed,
+            index,
+            unread,
+            self.model.ingresses.waiting(),
+            has_known_state,
+        )
+    }
+
+    /// Finds the committed entries that must stay. Cost: O(committed entries).
+    pub(crate) fn find_kept_entries(
+        &mut self,
+        committed: &RoutingSnapshot,
+        unread: &Unread,
+        is_held: &dyn Fn(&ObjectKey) -> bool,
+    ) {
+        let last_good = LastGood::of(
+            &self.unreadable(committed, unread, is_held),
+            &self.model.translation,
+        );
+        self.last_good = last_good;
+        self.keep_backends(committed, []);
+    }
+
+    /// Keeps the endpoints of the kept rules, and those of `others`.
+    pub(crate) fn keep_backends(
+        &mut self,
+        committed: &RoutingSnapshot,
+        others: impl IntoIterator<Item = (RouteKey, BTreeSet<BackendKey>)>,
+    ) {
+        let mut kept = self.last_good.backends(committed, &self.model.index);
+        kept.extend(others);
+        self.model
+            .translation
+            .keep_backends(&self.model.index, kept);
+    }
+
+    /// Makes the next revision compare the specs of all objects. Cost: O(specs).
+    pub(crate) fn mark_all_specs(&mut self, committed: &RoutingSnapshot) {
+        self.specs.mark_all(committed);
+    }
+
+    /// Adds the specs that have changed since the last revision, each with its tenant.
+    pub(crate) fn write_specs(&mut self, committed: &RoutingSnapshot, delta: &mut Delta) {
+        delta.specs = self.specs.take_changes(committed, &self.model.translation);
+        if committed.level() < Level::HISTORY || committed.epoch() == Epoch::NONE {
+            return;
+        }
+        for op in &delta.specs {
+            if let Ok(key) = decode::<ObjectKey>("object key", &op.key)
+                && let TenantId::Tenant(name) = self.model.index.tenant_of(&key.namespace)
+            {
+                delta.origin.tenants.insert(key.namespace.to_string(), name);
+            }
+        }
+    }
+
+    pub(crate) fn compact(&mut self, committed: &RoutingSnapshot, leads: bool) {
+        self.specs.compact(committed, leads);
+    }
+
+    pub(crate) fn stop_leading(&mut self) {
+        let Model {
+            index, translation, ..
+        } = &mut self.model;
+        self.outdated.merge(translation.abandon_large_changes());
+        translation.forget_reported_memory(index);
+        translation.keep_backends(index, BTreeMap::new());
+        self.last_good = LastGood::default();
+    }
+}
