@@ -338,3 +338,22 @@ fn the_allowlist_of_a_tcp_route_moves_to_its_listener() {
     assert_eq!(own["clientIPs"]["allow"], json!(["10.0.0.0/8"]));
     assert!(lost(&conversion).is_empty(), "{:?}", conversion.findings);
 }
+
+#[test]
+#[rustfmt::skip] // a table
+fn a_conversion_that_admits_more_is_not_equal() {
+    let rule = |fields: &str| format!("{JWT}, authorization: {{rules: [{{action: Allow, {fields}}}]}}");
+    let claim = |fields: &str| rule(&format!("principal: {{jwt: {{provider: a, claims: [{{{fields}, values: [admin]}}]}}}}"));
+    let second = "{name: b, issuer: 'https://b.test', remoteJWKS: {uri: 'https://b.test/keys'}, extractFrom: {cookies: [token]}}, {name: a,";
+    for (fields, top, wider) in [
+        (claim("name: roles, valueType: StringArray"), "authorization", "claims[0].valueType"),
+        (claim("name: user.roles"), "authorization", "claims[0].name"),
+        (rule("principal: {jwt: {provider: a, scopes: [read]}}"), "authorization", "scopes"),
+        (rule("operation: {methods: [GET]}, principal: {clientCIDRs: [10.0.0.0/8]}"), "authorization", "methods"),
+        (JWT.replace("{name: a,", second), "jwt", "providers"),
+    ] {
+        let findings = convert(&[("SecurityPolicy", ROUTE, &fields)]).findings;
+        let has = |verdict, end: &str| findings.iter().any(|finding| finding.verdict == verdict && finding.field.ends_with(end));
+        assert!(has(Verdict::Changed, wider) && !has(Verdict::Equal, top), "{fields}: {findings:?}");
+    }
+}

@@ -53,17 +53,29 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
 fn rule(item: &mut Spec, providers: &[&Value]) -> Value {
     item.take("name");
     let mut claims = item.each("principal.jwt.claims", |claim| {
-        if claim.take("valueType") != "StringArray" {
-            claim.remark(
-                "valueType",
-                Changed,
-                "a list or an object also matches, by its items or keys",
-            );
+        let message = if claim.take("valueType") == "StringArray" {
+            "a single value or the key of an object also matches, not only the item of a list"
+        } else {
+            "a list or an object also matches, by its items or keys"
+        };
+        claim.remark("valueType", Changed, message);
+        if claim
+            .peek("name")
+            .as_str()
+            .is_some_and(|name| name.contains('.'))
+        {
+            let message =
+                "a claim with dots in its name also matches, and wins over the nested claim";
+            claim.remark("name", Changed, message);
         }
         json!({"name": claim.take("name"), "values": claim.take("values")})
     });
     // A token needs all scopes, but only one of the values of a claim.
     let scopes = item.texts("principal.jwt.scopes");
+    if !scopes.is_empty() {
+        let message = "the key of an object in the claim scope also matches";
+        item.remark("principal.jwt.scopes", Changed, message);
+    }
     claims.extend(
         scopes
             .iter()
@@ -107,6 +119,10 @@ fn rule(item: &mut Spec, providers: &[&Value]) -> Value {
         "claims": claims,
         "clientIPs": item.take("principal.clientCIDRs"),
     });
+    let lists = |method: &str| items(&rule["methods"]).any(|listed| listed == method);
+    if lists("GET") && !lists("HEAD") {
+        item.remark("operation.methods", Changed, "GET also covers HEAD");
+    }
     prune(&mut rule);
     rule
 }

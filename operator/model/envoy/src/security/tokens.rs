@@ -91,10 +91,12 @@ pub(super) fn convert(spec: &mut Spec, context: Context<'_>) {
 }
 
 fn jwt(spec: &mut Spec, context: Context<'_>) -> Value {
-    let (mut from, mut number) = (Vec::new(), 0);
+    let (mut from, mut number, mut fewest) = (Vec::new(), 0, usize::MAX);
     let providers = spec.each("jwt.providers", |item| {
         item.take("name");
-        for place in places(item) {
+        let own = places(item);
+        fewest = fewest.min(own.len());
+        for place in own {
             if !from.contains(&place) {
                 from.push(place);
             }
@@ -111,6 +113,11 @@ fn jwt(spec: &mut Spec, context: Context<'_>) -> Value {
             "claimHeaders": item.each("claimToHeaders", |pair| json!({"claim": pair.take("claim"), "header": pair.take("header")})),
         })
     });
+    if fewest < from.len() {
+        let message =
+            "the token of each provider is also accepted in the extractFrom of the others";
+        spec.remark("jwt.providers", Changed, message);
+    }
     json!({"providers": providers, "from": from, "optional": spec.take("jwt.optional")})
 }
 
