@@ -132,13 +132,13 @@ func TestIngress(t *testing.T) {
 	expect(t, "versions of the Ingresses after the leader was killed", before, versions())
 	shop.renew("shop-tls", public)
 
-	blog.kubectl("annotate", "ingress/blog", "nginx.ingress.kubernetes.io/enable-modsecurity=true")
+	blog.kubectl("annotate", "ingress/blog", "nginx.ingress.kubernetes.io/auth-type=digest")
 	eventually(t, "an Event names the annotation and the remedy", true, func() bool {
 		events := blog.kubectl("events", "--for=ingress/blog", "--types=Warning")
-		return regexp.MustCompile(`SettingRefused.*enable-modsecurity.*shardway\.dev/ignore-annotations`).MatchString(events)
+		return regexp.MustCompile(`SettingRefused.*auth-type.*shardway\.dev/ignore-annotations`).MatchString(events)
 	})
 	eventually(t, "the refused path answers 500", true, func() bool { return strings.HasPrefix(site("blog", "/").send().outcome, "500") })
-	blog.kubectl("annotate", "ingress/blog", "shardway.dev/ignore-annotations=enable-modsecurity")
+	blog.kubectl("annotate", "ingress/blog", "shardway.dev/ignore-annotations=auth-type")
 	responds(t, site("blog", "/"), "v2")
 
 	eventually(t, "Ingresses after the challenge", 2, func() int { return len(shop.get("ingresses")) })

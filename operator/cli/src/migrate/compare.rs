@@ -1,26 +1,30 @@
 //! Sends the same requests to two gateways. It connects only to their addresses, sends no credentials, and follows no redirect.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod backend;
+
+use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures::StreamExt;
 use http::{Request, Response};
-use hyper::body::Bytes;
+use hyper::body::{Bytes, Incoming};
 use operator_client::http1::{self, Stream};
-use operator_ingress::Sample;
+use operator_ingress::{Sample, Samples};
 use serde::Serialize;
 use serde_json::json;
 use tokio::net::TcpStream;
 
 use crate::output::Output;
-use crate::terminal::{line, print};
+use crate::terminal::{line, print, report};
 use crate::unverified_tls;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Requests in progress at each address. Both gateways may serve production.
 const PARALLEL: usize = 4;
+/// A difference in the parts of a backend counts if both gateways repeat it this many times.
+const REPETITIONS: usize = 3;
 /// Headers that gateways set, and that are equal in all responses for a URL.
 const HEADERS: [&str; 5] = [
     "location",
@@ -84,28 +88,69 @@ struct Difference {
     new: String,
 }
 
+/// The result for one sample.
+#[derive(Default)]
+struct Comparison {
+    differences: Vec<Difference>,
+    /// Whether the old gateway knows the URL.
+    is_found: bool,
+    /// Whether both gateways have refused the request, or redirected it.
+    is_stopped: bool,
+    /// Whether both have answered with a success, but no constant part shows from which backend.
+    is_backend_unknown: bool,
+}
+
 pub(super) async fn run(
     old: &Address,
     new: &Address,
-    samples: &BTreeSet<Sample>,
+    samples: &Samples,
     output: Output,
 ) -> anyhow::Result<()> {
-    ensure!(!samples.is_empty(), "the Ingresses have no valid rule");
+    ensure!(
+        !samples.requests.is_empty(),
+        "the Ingresses have no valid rule"
+    );
     // With a wrong address, each request would wait for its timeout.
     for address in [old, new] {
         if let Err(error) = address.connect(false).await {
             address.connect(true).await.map_err(|_| error)?;
         }
     }
-    let comparisons =
-        futures::stream::iter(samples).map(|sample| Box::pin(compare(old, new, sample)));
-    let (results, found): (Vec<_>, Vec<_>) = comparisons.buffered(PARALLEL).unzip().await;
-    let equal = results
+    let has_https = old.connect(true).await.is_ok();
+    let possible = samples
+        .requests
         .iter()
-        .filter(|differences| differences.is_empty())
-        .count();
-    let differences = Vec::from_iter(results.into_iter().flatten());
-    let view = json!({"requests": samples.len(), "equal": equal, "differences": differences});
+        .filter(|sample| has_https || !sample.is_optional);
+    let comparisons =
+        futures::stream::iter(possible).map(|sample| Box::pin(compare(old, new, sample)));
+    let results: Vec<_> = comparisons.buffered(PARALLEL).collect().await;
+    let results: Vec<_> = results.into_iter().flatten().collect();
+    let count =
+        |is_counted: fn(&Comparison) -> bool| results.iter().filter(|one| is_counted(one)).count();
+    let equal = count(|one| one.differences.is_empty());
+    let differences: Vec<_> = results.iter().flat_map(|one| &one.differences).collect();
+    let gaps = [
+        (
+            count(|one| one.is_stopped),
+            "requests that both gateways refuse or redirect, so that nothing behind a login or an allowlist was seen",
+        ),
+        (
+            count(|one| one.is_backend_unknown),
+            "responses that do not show which backend has answered",
+        ),
+        (
+            samples.requests.len() - results.len(),
+            "requests that were left out, because the old gateway has no HTTPS for a host without tls",
+        ),
+    ];
+    let gaps = gaps.iter().filter(|(count, _)| *count > 0);
+    let unsampled = samples.unsampled.iter();
+    let notes: Vec<_> = gaps
+        .map(|(count, text)| format!("{text}: {count}"))
+        .chain(unsampled.map(|regex| format!("no request was found for the expression {regex}")))
+        .chain(["only GET was sent, without credentials and from this address; --replay examines real requests".to_owned()])
+        .collect();
+    let view = json!({"requests": results.len(), "equal": equal, "differences": differences, "notes": notes});
     print(&output.render(&view, || {
         let lines = differences.iter().map(
             |Difference {
@@ -118,19 +163,25 @@ pub(super) async fn run(
         format!(
             "{}{equal} of {} requests have equal responses\n",
             String::from_iter(lines),
-            samples.len()
+            results.len()
         )
     })?);
+    report(
+        &notes
+            .iter()
+            .map(|note| line("note:", note))
+            .collect::<String>(),
+    );
     ensure!(differences.is_empty(), "the responses differ");
     ensure!(
-        found.contains(&true),
+        count(|one| one.is_found) > 0,
         "all responses are 404; check both addresses"
     );
     Ok(())
 }
 
-/// Also returns whether the old gateway knows the URL.
-async fn compare(old: &Address, new: &Address, sample: &Sample) -> (Vec<Difference>, bool) {
+/// `None` for an optional sample that the old gateway does not answer.
+async fn compare(old: &Address, new: &Address, sample: &Sample) -> Option<Comparison> {
     let origin = format!(
         "{}://{}",
         if sample.is_tls { "https" } else { "http" },
@@ -146,30 +197,59 @@ async fn compare(old: &Address, new: &Address, sample: &Sample) -> (Vec<Differen
         old,
         new,
     };
-    let (old, new) = (ask(old).await, ask(new).await);
-    let is_found = old
-        .as_ref()
-        .is_ok_and(|parts: &Answer| parts["status"] != "404");
-    let differences = match (old, new) {
-        (Ok(old), Ok(new)) if old["status"] == new["status"] => {
-            let pairs = old.into_iter().zip(new.into_values());
-            pairs
-                .filter(|((_, old), new)| old != new)
-                .map(|((part, old), new)| difference(part, old, new))
-                .collect()
-        }
+    let before: anyhow::Result<Answer> = ask(old).await;
+    if sample.is_optional && before.is_err() {
+        return None;
+    }
+    let is_found = before.as_ref().is_ok_and(|parts| parts["status"] != "404");
+    let (before, after) = match (before, ask(new).await) {
+        (Ok(before), Ok(after)) if before["status"] == after["status"] => (before, after),
         // Two failures prove nothing, so they count as a difference too.
-        (old, new) => {
+        (before, after) => {
             let status = |answer: anyhow::Result<Answer>| {
                 answer.map_or_else(
                     |error| format!("{error:#}"),
                     |parts| parts["status"].clone(),
                 )
             };
-            vec![difference("status", status(old), status(new))]
+            return Some(Comparison {
+                differences: vec![difference("status", status(before), status(after))],
+                is_found,
+                ..Comparison::default()
+            });
         }
     };
-    (differences, is_found)
+    let differing = before
+        .keys()
+        .copied()
+        .filter(|part| before[part] != after[part]);
+    let (mut of_backend, of_gateway): (Vec<_>, Vec<_>) =
+        differing.partition(|part| backend::PARTS.contains(part));
+    for _ in 0..REPETITIONS {
+        for (address, first) in [(old, &before), (new, &after)] {
+            if !of_backend.is_empty() {
+                let again = ask(address).await.unwrap_or_default();
+                of_backend.retain(|part| again.get(part) == first.get(part));
+            }
+        }
+    }
+    let is_shown = |part: &&str| {
+        before
+            .get(part)
+            .is_some_and(|value| value != backend::NONE && *value == after[part])
+    };
+    let status = before["status"].as_str();
+    let parts = of_gateway.iter().chain(&of_backend);
+    Some(Comparison {
+        differences: parts
+            .map(|part| difference(*part, before[part].clone(), after[part].clone()))
+            .collect(),
+        is_found,
+        is_stopped: matches!(status, "302" | "303" | "401" | "403"),
+        is_backend_unknown: status.starts_with('2')
+            && of_backend.is_empty()
+            && !backend::PARTS.iter().any(is_shown),
+    })
 }
 
 /// Answers for one sample with the same status have the same parts.
@@ -208,6 +288,9 @@ async fn ask(address: &Address, sample: &Sample, origin: &str) -> anyhow::Result
             comparable(name, &Vec::from_iter(values).join(", "), origin),
         );
     }
+    if is_success {
+        answer.extend(backend::parts(response).await);
+    }
     Ok(answer)
 }
 
@@ -233,14 +316,13 @@ fn comparable(name: &str, value: &str, origin: &str) -> String {
     }
 }
 
-/// The body is not read, because it can be endless.
-async fn get(stream: Box<dyn Stream>, sample: &Sample) -> anyhow::Result<Response<()>> {
+async fn get(stream: Box<dyn Stream>, sample: &Sample) -> anyhow::Result<Response<Incoming>> {
     let request = Request::get(&sample.path)
         .header("host", &sample.host)
         .header("accept", "text/html,*/*")
-        .header("user-agent", "shardway-migrate")
+        .header("user-agent", backend::USER_AGENT)
         .body(http1::full(Bytes::new()))?;
-    Ok(http1::send_once(stream, request).await?.map(drop))
+    Ok(http1::send_once(stream, request).await?)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::config::{Config, Defaults};
 use crate::finding::{Findings, Verdict, finding_for_loss};
 use crate::firewall;
 use crate::ingress::Ingress;
+use crate::other_gateways::{is_for_other_gateway, names_restriction};
 use crate::values::{self, Parsed};
 
 pub(crate) const NEEDS_LEVEL: &str =
@@ -106,6 +107,9 @@ impl<'a> Annotations<'a> {
                     &format!("it has no effect, as in ingress-nginx; did you mean {meant}?"),
                 );
             }
+            if names_restriction(name) {
+                return self.omit(name, "ingress-nginx 1.15 does not know it, but an earlier version may restrict requests with it");
+            }
             return self.report(
                 name,
                 Verdict::Ignored,
@@ -118,9 +122,7 @@ impl<'a> Annotations<'a> {
             _ => return self.lose(name, "the value must be a string; put it in quotes"),
         };
         match support {
-            Support::Missing
-                if ["", "off"].contains(&text) || values::boolean(text) == Ok(false) =>
-            {
+            Support::Missing if is_off(text) => {
                 self.report(name, Verdict::Ignored, "it is switched off");
             }
             Support::Missing if name.starts_with("proxy-ssl-") && !self.encrypts() => {
@@ -130,12 +132,11 @@ impl<'a> Annotations<'a> {
                     "as in ingress-nginx, it needs a backend-protocol with TLS",
                 );
             }
-            Support::Missing
-                if self.options.firewall.is_some()
-                    && [firewall::ENABLE, firewall::CORE_RULES, firewall::SNIPPET]
-                        .contains(&name) =>
-            {
-                self.report(name, Verdict::Changed, firewall::NOTE);
+            Support::Missing if firewall::ANNOTATIONS.contains(&name) => {
+                // Without a firewall, their verdict depends on their effect together.
+                if self.options.firewall.is_some() {
+                    self.report(name, Verdict::Changed, firewall::NOTE);
+                }
             }
             Support::Missing => self.lose(name, note),
             Support::Unneeded => self.report(name, Verdict::Ignored, note),
@@ -181,13 +182,26 @@ impl<'a> Annotations<'a> {
             Some("external-dns.alpha.kubernetes.io") => {
                 "it is not copied; let external-dns read routes, and move the annotation"
             }
-            Some("ingress.kubernetes.io") => {
+            Some("ingress.kubernetes.io")
+                if !names_restriction(key)
+                    || self.ingress.metadata["annotations"].get(&proper).is_some() =>
+            {
                 let message = "it is not converted; if the controller has this --annotations-prefix, begin the key with `nginx.`";
                 return self.report(key, Verdict::Ignored, message);
+            }
+            _ if is_for_other_gateway(key) => {
+                return self.omit(key, "it is for another controller, and has no effect; replace what it does, above all a restriction");
             }
             _ => return,
         };
         self.report(key, Verdict::Changed, message);
+    }
+
+    /// Reports a loss for which no path is refused. Its owner can accept it.
+    pub(crate) fn omit(&mut self, name: &str, cause: &str) {
+        let Ingress { key, metadata, .. } = self.ingress;
+        let (finding, _) = finding_for_loss(key, metadata, name, (Scope::Nothing, 500), cause);
+        self.findings.insert(finding);
     }
 
     pub(crate) fn namespace(&self) -> &'a str {
@@ -196,6 +210,10 @@ impl<'a> Annotations<'a> {
 
     pub(crate) fn has(&self, name: &str) -> bool {
         self.own.get(name).is_some_and(|text| !text.is_empty())
+    }
+
+    pub(crate) fn is_switched_on(&self, name: &str) -> bool {
+        self.own.get(name).is_some_and(|text| !is_off(text))
     }
 
     /// The value of the annotation, or else its default. An invalid value is lost.
@@ -287,6 +305,10 @@ pub(crate) fn lose(
     let (finding, refused) = finding_for_loss(&ingress.key, ingress.metadata, name, scope, cause);
     findings.insert(finding);
     refused
+}
+
+fn is_off(text: &str) -> bool {
+    ["", "off"].contains(&text) || values::boolean(text) == Ok(false)
 }
 
 /// Why ingress-nginx skips the whole Ingress that has this annotation.

@@ -89,7 +89,7 @@ const ROWS: &[Row] = {
     ("proxy-ssl-name proxy-ssl-server-name proxy-ssl-verify-depth", Missing, Nothing, "backends get the name of their Service; set `tls.serverName` of the BackendPolicy"),
     ("fastcgi-index fastcgi-params-configmap stream-snippet", Missing, Nothing, "shards do not speak FastCGI; for TCP, write a TCPRoute"),
     ("proxy-ssl-secret proxy-ssl-verify", Missing, Paths, "with a `backend-protocol` that has TLS: write a BackendTLSPolicy, and set `tls.backend` of the Gateway"),
-    ("enable-modsecurity enable-owasp-core-rules modsecurity-snippet", Missing, Paths, "it needs a firewall, which the platform sets with the Helm value `ingress.firewall`"),
+    ("enable-modsecurity enable-owasp-core-rules modsecurity-snippet", Missing, Paths, "it needs a firewall, which the platform sets with the Helm value `ingress.firewall`. Without one, it is omitted if it only detects, and ignored if it is off"),
     ]
 };
 

@@ -13,7 +13,7 @@ pub(crate) use self::compression::Compression;
 pub use self::connections::cipher_suite;
 use crate::catalogue::{Scope, Support};
 use crate::finding::{Finding, Findings, Verdict, finding_for_loss};
-use crate::firewall::{self, Firewall, ModSecurity};
+use crate::firewall::{self, Effect, Firewall, ModSecurity};
 use crate::snippet::{Block, Cases, Content, HeaderLine, Snippet, Source, Split, Variables};
 use crate::values::{self, Parsed, boolean, number};
 
@@ -25,7 +25,7 @@ const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout
     whitelist-source-range denylist-source-range global-auth-url global-auth-method global-auth-signin global-auth-signin-redirect-param \
     global-auth-response-headers global-auth-cache-key global-auth-cache-duration global-auth-request-redirect";
 /// Keys without a translation that can restrict access.
-const RESTRICTIONS: &str = "enable-modsecurity enable-owasp-modsecurity-crs modsecurity-snippet global-auth-snippet plugins";
+const RESTRICTIONS: &str = "global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
 const VISIBLE: &str = "custom-http-errors compute-full-forwarded-for limit-rate proxy-add-original-uri-header proxy-next-upstream \
     retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp";
@@ -174,9 +174,7 @@ impl Config {
                 .unwrap_or(308),
             without_redirect: keys.paths("no-tls-redirect-locations"),
             without_authentication: keys.paths("no-auth-locations"),
-            mod_security: firewall
-                .map(|firewall| keys.mod_security(firewall))
-                .unwrap_or_default(),
+            mod_security: keys.mod_security(firewall),
             key_with_actions: keys.key_with_actions,
             trusts_scheme,
             has_proxy_protocol,
@@ -337,21 +335,37 @@ impl Keys<'_> {
         is_off
     }
 
-    fn mod_security(&mut self, firewall: &Firewall) -> ModSecurity {
+    fn mod_security(&mut self, firewall: Option<&Firewall>) -> ModSecurity {
+        const CORE_RULES: &str = "enable-owasp-modsecurity-crs";
         let is_enabled = self.restriction(firewall::ENABLE, boolean) == Some(true);
-        let has_core_rules =
-            self.restriction("enable-owasp-modsecurity-crs", boolean) == Some(true);
-        if is_enabled {
-            self.report(firewall::ENABLE, Verdict::Changed, firewall::NOTE);
-            self.needs_actions(firewall::ENABLE);
-        }
-        let mut settings = ModSecurity::new(firewall.clone(), has_core_rules);
+        let has_core_rules = self.restriction(CORE_RULES, boolean) == Some(true);
+        let mut settings = ModSecurity::new(firewall, has_core_rules);
         // An Ingress can enable ModSecurity, and would then rely on the rules in this snippet.
         let snippet = self.restriction(firewall::SNIPPET, |text| Ok(text.to_owned()));
-        if let Err(cause) = settings.apply_snippet(&snippet.unwrap_or_default()) {
+        if let Err(cause) = settings.apply_snippet(snippet.as_deref().unwrap_or_default()) {
             self.lose(firewall::SNIPPET, Scope::Host, &cause);
         }
-        settings.enabled_if(is_enabled)
+        let settings = settings.enabled_if(is_enabled);
+        if firewall.is_some() {
+            if is_enabled {
+                self.report(firewall::ENABLE, Verdict::Changed, firewall::NOTE);
+                self.needs_actions(firewall::ENABLE);
+            }
+            return settings;
+        }
+        let keys = [
+            (firewall::ENABLE, is_enabled),
+            (CORE_RULES, has_core_rules),
+            (firewall::SNIPPET, snippet.is_some()),
+        ];
+        for (key, _) in keys.into_iter().filter(|(_, is_set)| *is_set) {
+            match settings.effect() {
+                Effect::None => self.report(key, Verdict::Ignored, firewall::IS_OFF),
+                Effect::Detects => self.lose(key, Scope::Nothing, firewall::ONLY_DETECTS),
+                Effect::MayRefuse => self.lose(key, Scope::Host, firewall::NEEDS_FIREWALL),
+            }
+        }
+        settings
     }
 
     fn limit_status(&mut self) -> Option<u32> {

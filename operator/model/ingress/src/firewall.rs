@@ -9,6 +9,13 @@ use serde_json::{Value, json};
 pub(crate) const ENABLE: &str = "enable-modsecurity";
 pub(crate) const CORE_RULES: &str = "enable-owasp-core-rules";
 pub(crate) const SNIPPET: &str = "modsecurity-snippet";
+pub(crate) const ANNOTATIONS: [&str; 3] = [ENABLE, CORE_RULES, SNIPPET];
+
+/// The findings for these settings if the platform has no firewall.
+pub(crate) const NEEDS_FIREWALL: &str = "ModSecurity can refuse requests, so it needs a firewall, which the platform sets with the Helm value `ingress.firewall`";
+pub(crate) const ONLY_DETECTS: &str = "without `SecRuleEngine On`, ModSecurity refuses nothing, so only its log is lost. If you have replaced \
+    the file modsecurity.conf, set `ingress.firewall`";
+pub(crate) const IS_OFF: &str = "it has no effect, because ModSecurity is not enabled";
 
 /// The finding for each of these settings.
 pub(crate) const NOTE: &str = "the platform's firewall gets the requests, and uses its own rules. It only observes, unless the core rules and \
@@ -44,6 +51,18 @@ pub(crate) struct ModSecurity {
     pub(crate) firewall: Option<Firewall>,
     pub(crate) has_core_rules: bool,
     engine: Engine,
+    /// Whether nginx runs it, whatever the platform has.
+    is_enabled: bool,
+    /// Whether a rule or an included file can switch the engine on.
+    may_switch_engine: bool,
+}
+
+/// What ModSecurity does in ingress-nginx.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    None,
+    Detects,
+    MayRefuse,
 }
 
 /// `SecRuleEngine`.
@@ -57,18 +76,28 @@ enum Engine {
 }
 
 impl ModSecurity {
-    pub(crate) fn new(firewall: Firewall, has_core_rules: bool) -> Self {
+    pub(crate) fn new(firewall: Option<&Firewall>, has_core_rules: bool) -> Self {
         Self {
-            firewall: Some(firewall),
+            firewall: firewall.cloned(),
             has_core_rules,
-            engine: Engine::default(),
+            ..Self::default()
         }
     }
 
     pub(crate) fn enabled_if(self, is_enabled: bool) -> Self {
         Self {
             firewall: self.firewall.filter(|_| is_enabled),
+            is_enabled,
             ..self
+        }
+    }
+
+    pub(crate) fn effect(&self) -> Effect {
+        match self.engine {
+            _ if !self.is_enabled => Effect::None,
+            _ if self.may_switch_engine => Effect::MayRefuse,
+            Engine::On => Effect::MayRefuse,
+            Engine::DetectionOnly | Engine::Off => Effect::Detects,
         }
     }
 
@@ -96,7 +125,23 @@ impl ModSecurity {
                     if ["#", "secaudit", "secdebuglog", "secstatusengine"]
                         .iter()
                         .any(|start| first.starts_with(start)) => {}
-                _ => unknown = unknown.or(line.split_whitespace().next()),
+                _ => {
+                    // A quote can end the snippet, and a backslash can continue a word in the next line.
+                    self.may_switch_engine |= [
+                        "ruleengine",
+                        "include",
+                        "secremoterules",
+                        "secrulescript",
+                        "exec:",
+                        "';",
+                    ]
+                    .iter()
+                    .any(|word| lower.contains(word))
+                        || lower
+                            .strip_suffix('\\')
+                            .is_some_and(|rest| rest.ends_with(char::is_alphanumeric));
+                    unknown = unknown.or(line.split_whitespace().next());
+                }
             }
         }
         match unknown.filter(|_| self.firewall.is_some()) {

@@ -24,17 +24,6 @@ use crate::snippet::Snippet;
 /// Beside the listed one and the default certificate.
 const OTHER_CERTIFICATES_MAX: usize = operator_index::HOST_CERTIFICATES_MAX - 2;
 
-/// A request with which two gateways can be compared.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Sample {
-    /// The hostname.
-    pub host: String,
-    /// The path.
-    pub path: String,
-    /// Whether it uses HTTPS.
-    pub is_tls: bool,
-}
-
 /// The namespace and the name of a Secret.
 pub(crate) type SecretKey<'a> = (&'a str, &'a str);
 
@@ -458,36 +447,6 @@ impl<'a> Host<'a> {
             );
             report("spec.tls", Verdict::Omitted, &message);
         }
-    }
-
-    /// For each location: its path, one below it, and one beside it.
-    pub(crate) fn samples(&self) -> Vec<Sample> {
-        const WORD: &str = "shardway-compare";
-        let starts = self
-            .locations
-            .iter()
-            .map(|location| location.pattern.literal());
-        let paths = starts.chain(["/"]).filter(|start| start.starts_with('/'));
-        let paths = paths.flat_map(|start| {
-            [
-                start.to_owned(),
-                format!("{}/{WORD}", start.trim_end_matches('/')),
-                format!("{start}{WORD}"),
-            ]
-        });
-        let has_tls = self.wants_tls || self.certificate.is_some() || self.is_passthrough;
-        let mut samples = Vec::new();
-        for path in paths {
-            for name in self.served_names().chain(self.redirected_name.as_deref()) {
-                let host = if name.is_empty() { "*.invalid" } else { name }.replace('*', WORD);
-                samples.extend([false, has_tls].map(|is_tls| Sample {
-                    host: host.clone(),
-                    path: path.clone(),
-                    is_tls,
-                }));
-            }
-        }
-        samples
     }
 }
 

@@ -29,10 +29,12 @@ mod host;
 mod ingress;
 mod names;
 mod objects;
+pub mod other_gateways;
 mod pattern;
 mod precedence;
 mod reply;
 mod rewrite;
+mod samples;
 mod served;
 mod services;
 mod settings;
@@ -52,11 +54,11 @@ use self::config::Config;
 pub use self::config::{CONTROLLER_LABEL, cipher_suite, header_maps, is_config_of_controller};
 pub use self::finding::{Finding, Verdict};
 pub use self::firewall::Firewall;
-pub use self::host::Sample;
 use self::ingress::Ingress;
 pub use self::ingress::is_ingress;
 use self::names::Naming;
 pub use self::objects::{Generated, document, prune};
+pub use self::samples::{Sample, Samples};
 pub use self::served::{Parallel, Report, Served, Settings, is_gateway_of, version};
 use self::services::Services;
 use self::settings::{Annotated, Surroundings};
@@ -122,7 +124,7 @@ pub struct Conversion {
     /// What happens to each annotation, and the mistakes.
     pub findings: BTreeSet<Finding>,
     /// Requests for each location.
-    pub samples: BTreeSet<Sample>,
+    pub samples: Samples,
 }
 
 /// Converts the Ingresses among `documents`. Its Services give the numbers of named ports, and its ConfigMaps the [`header_maps`]. `config_map` is that of the controller.
@@ -147,12 +149,13 @@ pub fn convert(
         services: &services,
         stores: &documents,
     };
-    convert_in(documents, around, findings)
+    convert_in(documents, config_map, around, findings)
 }
 
 /// `findings` are those of the ConfigMap.
 fn convert_in(
     documents: &[Document],
+    config_map: Option<&Document>,
     around: Surroundings<'_>,
     mut findings: BTreeSet<Finding>,
 ) -> Conversion {
@@ -171,6 +174,6 @@ fn convert_in(
         objects,
         grants,
         findings: finding::without_outdated(findings),
-        samples: hosts.iter().flat_map(host::Host::samples).collect(),
+        samples: Samples::of_hosts(&hosts, config_map),
     }
 }

@@ -6,6 +6,8 @@ mod condition;
 mod declarations;
 mod flow;
 mod headers;
+mod nested;
+mod path_tests;
 mod syntax;
 mod text;
 mod upstream;
@@ -17,6 +19,7 @@ use self::access::AccessList;
 pub(crate) use self::condition::Split;
 pub(crate) use self::flow::{Answer, Branch, Content, NewTarget};
 pub(crate) use self::headers::{HeaderLine, Replacement, Source};
+pub(crate) use self::path_tests::{PathTest, path_tests};
 use self::syntax::Directive;
 pub(crate) use self::text::{Cases, Guard, LocationPart, Piece, Test, Text};
 pub(crate) use self::upstream::Upstream;
@@ -83,7 +86,9 @@ impl Snippet {
     /// `variables` are those of the blocks around it.
     pub(crate) fn parse(text: &str, within: Block, variables: &Variables) -> Parsed<Self> {
         let directives = syntax::parse(text)?;
-        if syntax::count(&directives, &["if", "rewrite", "set", "map"]) > STEPS_MAX {
+        let nested = directives.iter().filter(|one| nested::is_location(one));
+        let nested_count = nested.filter(|_| within == Block::PathLocation).count();
+        if syntax::count(&directives, &["if", "rewrite", "set", "map"]) + nested_count > STEPS_MAX {
             return Err(format!(
                 "it has more than {STEPS_MAX} lines with if, rewrite, set or map; use fewer"
             ));
@@ -180,8 +185,12 @@ impl Snippet {
         let mut snippet = Self::new(variables);
         // Directives for the second pass, each with the index of its block `if` in `branches`.
         let mut declarations = Vec::new();
+        if within == Block::PathLocation {
+            snippet.add_nested_locations(directives);
+        }
         for directive in directives {
             let result = match (&directive.words()[..], &directive.block) {
+                _ if within == Block::PathLocation && nested::is_location(directive) => continue,
                 _ if matches!(within, Block::Http | Block::Authorizer) => None,
                 (["if", test @ ..], Some(body)) => {
                     Some(snippet.add_branch(test, body, within, &mut declarations))

@@ -162,11 +162,19 @@ fn an_unsupported_restriction_refuses_its_scope_until_the_loss_is_accepted() {
             Scope::Host => (Some(Verdict::Refused), "other"),
         };
         // The annotations for TLS to backends have no effect without it.
-        let lost = beside_others(&json!({&name: "true", "backend-protocol": "HTTPS"}));
-        assert_eq!((lost.verdict(&name), &*lost.served()), expected, "{name}");
-        let accepted = beside_others(
-            &json!({&name: "true", "backend-protocol": "HTTPS", IGNORE: format!("x, {name}")}),
+        let (mut annotations, mut names) = (
+            json!({&name: "true", "backend-protocol": "HTTPS"}),
+            name.clone(),
         );
+        if firewall::ANNOTATIONS.contains(&name.as_str()) {
+            annotations[firewall::ENABLE] = json!("true");
+            annotations[firewall::SNIPPET] = json!("SecRuleEngine On");
+            names = firewall::ANNOTATIONS.join(",");
+        }
+        let lost = beside_others(&annotations);
+        assert_eq!((lost.verdict(&name), &*lost.served()), expected, "{name}");
+        annotations[IGNORE] = json!(format!("x, {names}"));
+        let accepted = beside_others(&annotations);
         assert_eq!(
             (accepted.verdict(&name), &*accepted.served()),
             (Some(Verdict::Ignored), "admin open other")
@@ -727,4 +735,103 @@ fn a_client_cannot_describe_a_certificate_or_name_the_host_for_an_authorizer() {
         set[1],
         json!({"name": "x-forwarded-host", "value": "${authority}"})
     );
+}
+
+#[test]
+fn the_restriction_of_another_controller_or_version_is_omitted_until_the_loss_is_accepted() {
+    for name in [
+        "nginx.org/basic-auth-secret",
+        "konghq.com/plugins",
+        "ingress.kubernetes.io/oauth",
+        "global-rate-limit",
+    ] {
+        let lost = beside_others(&json!({name: "a"}));
+        assert_eq!(lost.verdict(name), Some(Verdict::Omitted), "{name}");
+        let accepted = beside_others(&json!({name: "a", IGNORE: name}));
+        assert_eq!(accepted.verdict(name), Some(Verdict::Ignored), "{name}");
+    }
+    let ordinary = beside_others(&json!({"argocd.argoproj.io/sync-wave": "1"}));
+    assert!(ordinary.findings.is_empty(), "{:?}", ordinary.findings);
+}
+
+#[test]
+#[rustfmt::skip] // a table
+fn without_a_firewall_only_a_modsecurity_that_can_refuse_closes_paths() {
+    use Verdict::{Ignored, Omitted, Refused};
+    const RULE: &str = "SecRule ARGS \"a\" \"id:1,deny\"";
+    let with = |is_enabled: &str, snippet: &str| json!({"enable-modsecurity": is_enabled, "modsecurity-snippet": snippet});
+    let none = json!({});
+    for (config, annotations, expected) in [
+        (json!({"enable-modsecurity": "false", "enable-owasp-modsecurity-crs": "true"}), none.clone(), Ignored),
+        (with("false", "SecRuleEngine On"), none.clone(), Ignored),
+        (none.clone(), json!({"enable-owasp-core-rules": "true"}), Ignored),
+        (with("true", ""), none.clone(), Omitted),
+        (with("true", &format!("SecRuleEngine DetectionOnly\n{RULE}")), none.clone(), Omitted),
+        (none.clone(), with("true", RULE), Omitted),
+        (with("true", "SecRuleEngine On"), none.clone(), Refused),
+        (with("true", "Include /etc/own.conf"), none.clone(), Refused),
+        (with("true", "SecAction \"id:1,ctl:ruleEngine=On\""), none.clone(), Refused),
+        (with("maybe", ""), none.clone(), Refused),
+        (with("true", ""), json!({"modsecurity-snippet": "SecRuleEngine On"}), Refused),
+        (with("false", "SecRuleEngine On"), json!({"enable-modsecurity": "true"}), Refused),
+    ] {
+        let conversion = check_with(&[ingress("a/app", "a.test/", &annotations)], Some(&config_map(&config)), false);
+        let worst = conversion.findings.iter().map(|finding| finding.verdict).max();
+        assert_eq!((worst, conversion.served().is_empty()), (Some(expected), expected == Refused), "{config} {annotations}");
+    }
+}
+
+#[test]
+fn a_nested_location_is_converted_only_if_it_answers() {
+    for (snippet, expected) in [
+        ("location /admin/metrics { deny all; }", Verdict::Equal),
+        (
+            r"location ~* \.sql$ { access_log off; return 404; }",
+            Verdict::Equal,
+        ),
+        (
+            "grpc_buffer_size 8k; open_file_cache_valid 30s;",
+            Verdict::Equal,
+        ),
+        (
+            "location /admin/a { allow 10.0.0.0/8; deny all; }",
+            Verdict::Refused,
+        ),
+        (
+            "location /admin/a { location /admin/a/b { deny all; } }",
+            Verdict::Refused,
+        ),
+        ("location /admin/a { }", Verdict::Refused),
+    ] {
+        let conversion = beside_others(&json!({"configuration-snippet": snippet}));
+        let verdict = conversion.verdict("configuration-snippet");
+        assert_eq!(
+            verdict,
+            Some(expected),
+            "{snippet}: {:?}",
+            conversion.findings
+        );
+    }
+}
+
+#[test]
+fn the_samples_have_the_paths_that_the_conversion_has_lost() {
+    let snippet = r"location ~* \.(env|sql)$ { allow 10.0.0.0/8; deny all; } if ($request_uri ~ ^/(?!a)) { return 403; }";
+    let conversion = check(&[ingress(
+        "a/app",
+        "a.test/shop",
+        &json!({"server-snippet": snippet}),
+    )]);
+    let Samples {
+        requests,
+        unsampled,
+    } = conversion.samples;
+    for path in ["/shardway-compare.env", "/shardway-compare.sql", "/shop"] {
+        let of_path = requests.iter().filter(|sample| sample.path == path);
+        let forms: Vec<_> = of_path
+            .map(|sample| (sample.is_tls, sample.is_optional))
+            .collect();
+        assert_eq!(forms, [(false, false), (true, true)], "{path}");
+    }
+    assert_eq!(unsampled, ["^/(?!a)".to_owned()].into());
 }

@@ -48,7 +48,7 @@ impl Served {
         };
         let documents = ingresses.iter().map(|key| ingress_document(index, key));
         let documents = Vec::from_iter(documents.flatten());
-        let conversion = crate::convert_in(&documents, around, BTreeSet::new());
+        let conversion = crate::convert_in(&documents, None, around, BTreeSet::new());
         let read = stores
             .inputs
             .take()

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{Authorizer, Surroundings};
 use crate::Options;
 use crate::annotations::Annotations;
-use crate::firewall::{self, ModSecurity};
+use crate::firewall::{self, Effect, ModSecurity};
 use crate::snippet::{HeaderLine, Snippet, Source};
 use crate::values::{self, Parsed, boolean, checked, list, one_of, ranges, token};
 
@@ -126,6 +126,7 @@ impl Security {
 /// `of_all` has the settings of the ConfigMap.
 fn mod_security(annotations: &mut Annotations<'_>, of_all: &ModSecurity) -> ModSecurity {
     let Some(firewall) = &annotations.options.firewall else {
+        report_without_firewall(annotations, of_all);
         return ModSecurity::default();
     };
     let mut own = of_all.clone();
@@ -139,6 +140,33 @@ fn mod_security(annotations: &mut Annotations<'_>, of_all: &ModSecurity) -> ModS
         annotations.lose(firewall::SNIPPET, &cause);
     }
     own
+}
+
+fn report_without_firewall(annotations: &mut Annotations<'_>, of_all: &ModSecurity) {
+    let mut own = of_all.clone();
+    let switch = |text: &str| {
+        if text == "off" {
+            Ok(false)
+        } else {
+            boolean(text)
+        }
+    };
+    if let Some(is_enabled) = annotations.value(firewall::ENABLE, switch) {
+        own = own.enabled_if(is_enabled);
+    }
+    let snippet = annotations.value(firewall::SNIPPET, |text| Ok(text.to_owned()));
+    // It fails only for a firewall.
+    drop(own.apply_snippet(&snippet.unwrap_or_default()));
+    for name in firewall::ANNOTATIONS {
+        if !annotations.is_switched_on(name) {
+            continue;
+        }
+        match own.effect() {
+            Effect::None => annotations.report(name, crate::Verdict::Ignored, firewall::IS_OFF),
+            Effect::Detects => annotations.omit(name, firewall::ONLY_DETECTS),
+            Effect::MayRefuse => annotations.lose(name, firewall::NEEDS_FIREWALL),
+        }
+    }
 }
 
 fn basic_auth(

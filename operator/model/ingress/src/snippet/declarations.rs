@@ -15,7 +15,10 @@ use crate::values::{self, Parsed};
 const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
     proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
     proxy_pass_header etag error_log rewrite_log proxy_max_temp_file_size proxy_headers_hash_max_size proxy_headers_hash_bucket_size \
-    tcp_nodelay tcp_nopush sendfile chunked_transfer_encoding keepalive_timeout keepalive_requests proxy_socket_keepalive http2_push_preload";
+    tcp_nodelay tcp_nopush sendfile chunked_transfer_encoding keepalive_timeout keepalive_requests proxy_socket_keepalive http2_push_preload \
+    grpc_buffer_size grpc_socket_keepalive proxy_ssl_session_reuse grpc_ssl_session_reuse open_file_cache open_file_cache_ open_log_file_cache \
+    proxy_temp_file_write_size output_buffers postpone_output sendfile_max_chunk aio directio read_ahead keepalive_time \
+    reset_timedout_connection lingering_ log_subrequest uninitialized_variable_warn ssl_buffer_size";
 /// Directives, and starts of their names, whose loss users can notice, but which restrict nothing.
 const HARMLESS: &str = "proxy_cache proxy_cache_ proxy_no_cache proxy_ignore_headers error_page recursive_error_pages proxy_intercept_errors \
     gzip gzip_ brotli brotli_ charset sub_filter sub_filter_ ssl_conf_command ssl_stapling ssl_stapling_ ssl_session_ opentelemetry opentelemetry_ \
@@ -27,6 +30,15 @@ const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone li
 const SET_BY_LOCATIONS: &str =
     "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
 
+pub(super) fn is_unneeded(name: &str) -> bool {
+    is_listed(UNNEEDED, name)
+}
+
+fn is_listed(list: &str, name: &str) -> bool {
+    list.split_whitespace()
+        .any(|one| one == name || one.ends_with('_') && name.starts_with(one))
+}
+
 impl Snippet {
     /// `branch` is the index of the block `if` around it.
     pub(super) fn declare(
@@ -36,10 +48,7 @@ impl Snippet {
         branch: Option<usize>,
     ) -> Parsed<()> {
         let words = directive.words();
-        let is_in = |list: &str| {
-            list.split_whitespace()
-                .any(|one| one == words[0] || one.ends_with('_') && words[0].starts_with(one))
-        };
+        let is_in = |list: &str| is_listed(list, words[0]);
         match (&words[..], &directive.block, within) {
             (["map", source, name], Some(entries), Block::Http) => {
                 // A map that fails stays undefined, and only a use of its variable is reported.

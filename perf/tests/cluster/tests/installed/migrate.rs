@@ -100,7 +100,7 @@ pub(crate) fn only_ingresses_of_the_own_class_are_served(example: &Example<'_>) 
     create("foreign --class=traefik --rule=foreign.test/*=api:80");
     create(&format!("thief --class=shardway --rule={SHOP}/*=api:80"));
     create(
-        "waf --class=shardway --rule=waf.test/*=api:80 --annotation=nginx.ingress.kubernetes.io/enable-modsecurity=true",
+        "waf --class=shardway --rule=waf.test/*=api:80 --annotation=nginx.ingress.kubernetes.io/auth-type=digest",
     );
     create("own --class=shardway --rule=own.test/*=api:80");
     let address = &example.shared_address;
@@ -110,10 +110,7 @@ pub(crate) fn only_ingresses_of_the_own_class_are_served(example: &Example<'_>) 
     for name in ["own", "waf"] {
         example.wait_for(&address_of(name), address);
     }
-    example.wait_for(
-        "-n globex events --for ingress/waf",
-        "add enable-modsecurity to",
-    );
+    example.wait_for("-n globex events --for ingress/waf", "add auth-type to");
     example.wait_for("-n globex events --for ingress/thief", "HostnameNotOwned");
     assert_eq!(
         ["own.test", "waf.test", "foreign.test", SHOP].map(|host| example.status(address, host)),

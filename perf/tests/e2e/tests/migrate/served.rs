@@ -21,7 +21,7 @@ fn commands_name_the_ingress_and_its_annotation() {
             "waf",
             "a",
             &["Prefix /admin main"],
-            &json!({"enable-modsecurity": "true"}),
+            &json!({"enable-modsecurity": "true", "modsecurity-snippet": "SecRuleEngine On"}),
         ),
     ];
     let served = Migrated::serve(Form::Original, &ingresses, &[service("main")]);
@@ -71,7 +71,7 @@ fn commands_name_the_ingress_and_its_annotation() {
     served.up.edit("ingresses.yaml", |text| {
         text.replace(
             r#""true""#,
-            r#""true","shardway.dev/ignore-annotations":"enable-modsecurity""#,
+            r#""true","shardway.dev/ignore-annotations":"enable-modsecurity,modsecurity-snippet""#,
         )
     });
     run("wait ingress/waf -n apps").unwrap();
