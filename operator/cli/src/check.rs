@@ -2,6 +2,7 @@
 
 mod authorizers;
 mod certificates;
+mod denials;
 mod ignored;
 mod ingresses;
 mod literals;

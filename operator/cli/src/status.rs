@@ -87,9 +87,10 @@ impl Status {
         let rollbacks =
             rollbacks.map(|one| format!("{}: {}; see `shardway rollout`", one.object, one.message));
         let policies = targets::notes(&store, namespace).await.unwrap_or_default();
-        let unprotected = foreign::warnings_for_installation(&store, namespace)
-            .await
-            .unwrap_or_default();
+        let unprotected =
+            foreign::warnings_for_installation(&store, namespace, !reported.is_empty())
+                .await
+                .unwrap_or_default();
         // Without a namespace, the operator lists them itself.
         let shortages = match namespace {
             Some(namespace) => Box::pin(shortages(client, &store, namespace))

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 use anyhow::Context;
 use futures::{StreamExt, stream};
-use operator_objects::Document;
+use operator_objects::{Document, Unused};
 use operator_source::Manifests;
 use serde_json::Value;
 use tokio::sync::OnceCell;
@@ -99,6 +99,28 @@ impl<'c> Store<'c> {
             let mut records =
                 index::records(self.client, kinds.iter().map(|(_, kind)| ("kind", *kind))).await?;
             records.retain(|of| kinds.contains(&(&*of.object.group, &*of.object.kind)));
+            Ok(records)
+        })
+        .await
+    }
+
+    /// The documents with the kinds of other projects, and perhaps others. Empty in a cluster.
+    ///
+    /// For a large folder, it needs the records of all objects, so it asks only if one `may_exist`.
+    pub(crate) async fn foreign_documents(
+        &self,
+        namespace: Option<&str>,
+        may_exist: bool,
+    ) -> anyhow::Result<Cow<'_, [Document]>> {
+        self.selected(async {
+            if !may_exist {
+                return Ok(Vec::new());
+            }
+            let scope = namespace.map(|name| ("namespace", name));
+            let mut records = index::records(self.client, scope.into_iter()).await?;
+            records.retain(|record| {
+                Unused::of(&record.object.group, &record.object.kind) == Some(Unused::Foreign)
+            });
             Ok(records)
         })
         .await

@@ -8,6 +8,7 @@ mod check_input;
 mod completion;
 mod consent;
 mod flags;
+mod foreign;
 mod kubeconfig;
 mod migrate;
 mod plan;

@@ -10,6 +10,8 @@ use operator_translate::Translation;
 use shard_proxy_table::step::Step;
 use shard_proxy_table::{Conflict, Policies, SubTable};
 
+use super::denials::HiddenDenials;
+
 /// One warning for each conflict, with the first route that has it.
 pub(super) fn conflicts(
     documents: &[Document],
@@ -23,6 +25,7 @@ pub(super) fn conflicts(
         return Vec::new();
     }
     let (mut found, mut repeated_logins) = (BTreeMap::new(), BTreeMap::new());
+    let mut denials = HiddenDenials::new(documents);
     for (gateway, table) in translation
         .gateways()
         .filter_map(|gateway| Some((gateway, table(gateway, translation)?)))
@@ -31,6 +34,7 @@ pub(super) fn conflicts(
         let is_complete = keys.contains(&Kind::Gateway.object(&gateway.namespace, &gateway.name));
         let mut logins = HashMap::new();
         for (route, hosts, policies) in merged_policies(&table) {
+            denials.add(route, policies);
             for (field, conflict) in policies.conflicts() {
                 if is_complete || holds_with_any_gateway(&conflict) {
                     found
@@ -58,6 +62,7 @@ pub(super) fn conflicts(
     });
     conflicts
         .chain(logins)
+        .chain(denials.warnings())
         .filter(|(policy, _)| keys.contains(policy))
         .collect()
 }

@@ -42,13 +42,17 @@ pub(super) fn find(mut manifests: Manifests, assumed: Vec<Object>) -> Findings {
     let texts = Vec::from_iter(texts.map(|(file, text)| (file.to_owned(), text.to_owned())));
     let (mut locator, mut findings) = (Locator::new(&texts), Findings::default());
     let (mut documents, mut unrelated) = (Vec::<Document>::new(), UnrelatedKinds::default());
-    let mut foreign_policies = Vec::new();
+    let mut others = Vec::new();
     for (file, document) in manifests.documents() {
         // A `kustomization.yaml` alone is not an input that can be checked.
         findings.objects += usize::from(document.object.get("metadata").is_some());
         match Unused::of(&document.group, &document.kind) {
-            Some(Unused::Unrelated) => unrelated.add(file, &document),
-            Some(_) => foreign_policies.extend(Some(document).filter(foreign::can_restrict)),
+            Some(unused) => {
+                if unused == Unused::Unrelated {
+                    unrelated.add(file, &document);
+                }
+                others.push(document);
+            }
             None => {
                 locator.add(file, &document);
                 documents.push(document);
@@ -122,7 +126,7 @@ pub(super) fn find(mut manifests: Manifests, assumed: Vec<Object>) -> Findings {
             .flat_map(|route| while_asleep::without_effect(index, route)),
     );
     warnings.extend(foreign::warnings_for_manifests(
-        &foreign_policies,
+        &others,
         &documents,
         &translation,
     ));

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use api::{Kind, ObjectKey};
+use api::Kind;
 use operator_objects::Document;
 use serde_json::Value;
 
-use super::CLIENT_CERTIFICATES;
-use crate::objects::{list, text};
+use super::inventory::{Entry, Inventory};
+use super::reach::references;
+use crate::objects::list;
+
+const CLIENT_CERTIFICATES: &str = "/spec/tls/clientValidation";
 
 /// Fields of one class can replace each other, as a login replaces passwords. Their values are not compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,65 +56,68 @@ const FOREIGN: [(&str, Protection); 11] = [
     ("rateLimit", RateLimit),
 ];
 
-/// `of_namespace` has the objects of the namespace. `migrate` keeps the name of a policy, or adds a suffix.
-pub(super) fn is_replaced(
-    policy: &Document,
-    (key, object): (&ObjectKey, &Value),
-    of_namespace: &[(ObjectKey, &Value)],
-) -> bool {
-    if policy.object.pointer(CLIENT_CERTIFICATES).is_some() {
-        return object.pointer("/spec/tls/frontend").is_some();
+/// Whether it is known not to refuse requests.
+pub(super) fn only_tunes(policy: &Document) -> bool {
+    let lacks =
+        |field| policy.group == operator_envoy::GROUP && policy.object.pointer(field).is_none();
+    match policy.kind.as_str() {
+        "BackendTrafficPolicy" => lacks("/spec/rateLimit"),
+        "ClientTrafficPolicy" => lacks(CLIENT_CERTIFICATES),
+        _ => false,
     }
-    let namesakes = of_namespace.iter().filter(|(own, _)| {
-        let suffix = own.name.strip_prefix(&policy.name);
-        matches!(
-            Kind::of(own),
-            Some(Kind::SecurityPolicy | Kind::TrafficPolicy)
-        ) && suffix.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
-    });
-    let specs = Vec::from_iter(namesakes.map(|(_, own)| &own["spec"]));
-    sections(&policy.object["spec"], key, object).all(|section| {
-        let covers =
-            |spec: &&&Value| sections(spec, key, object).any(|own| own.is_none() || own == section);
-        let covering = || specs.iter().filter(covers);
-        let given = BTreeSet::from_iter(covering().flat_map(|spec| protections(spec, &OWN)));
-        covering().any(|spec| refuses_all(spec)) || suffices(policy, &given)
-    })
 }
 
-/// The listeners or rules of the object that a policy targets; `None` is the whole object.
-pub(super) fn sections<'v>(
-    spec: &'v Value,
-    key: &'v ObjectKey,
-    object: &'v Value,
-) -> impl Iterator<Item = Option<&'v str>> {
-    let has_labels = |selector: &&Value| {
-        let mut wanted = selector["matchLabels"].as_object().into_iter().flatten();
-        let labels = &object["metadata"]["labels"];
-        let meets = |expression: &Value| {
-            let label = labels.get(text(&expression["key"]));
-            let is_listed = list(&expression["values"]).any(|value| label == Some(value));
-            match expression["operator"].as_str() {
-                Some("In") => is_listed,
-                Some("NotIn") => !is_listed,
-                Some("DoesNotExist") => label.is_none(),
-                _ => label.is_some(),
-            }
-        };
-        wanted.all(|(name, value)| labels.get(name) == Some(value))
-            && list(&selector["matchExpressions"]).all(meets)
-    };
-    let references = list(&spec["targetRefs"]).chain([&spec["targetRef"]]);
-    references
-        .filter(|reference| text(&reference["name"]) == *key.name)
-        .chain(list(&spec["targetSelectors"]).filter(has_labels))
-        .filter(|target| text(&target["kind"]) == *key.kind)
-        .map(|target| target["sectionName"].as_str())
+/// `sections` are the listeners or rules of the target; `None` is all of it. `migrate` keeps the
+/// name of a policy, or adds a suffix.
+pub(super) fn is_replaced(
+    policy: &Document,
+    target: &Entry<'_>,
+    sections: &[Option<&str>],
+    inventory: &Inventory<'_>,
+) -> bool {
+    if policy.object.pointer(CLIENT_CERTIFICATES).is_some() {
+        return target.object.pointer("/spec/tls/frontend").is_some();
+    }
+    let near = inventory.within(Some(&target.key.namespace));
+    let mut namesakes = near
+        .flat_map(|namespace| &namespace.policies)
+        .filter(|own| {
+            let suffix = own.key.name.strip_prefix(&policy.name);
+            suffix.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+        });
+    if only_tunes(policy) {
+        return namesakes.next().is_some();
+    }
+    let namesakes: Vec<_> = namesakes
+        .filter(|own| own.is(Kind::SecurityPolicy) || own.is(Kind::TrafficPolicy))
+        .collect();
+    sections.iter().all(|section| {
+        let covering = namesakes.iter().filter(|own| {
+            let mut targets = references(own).into_iter().filter(|one| one.names(target));
+            targets.any(|own| own.section.is_none() || own.section == *section)
+        });
+        let specs: Vec<_> = covering.map(|own| &own.object["spec"]).collect();
+        let given = specs
+            .iter()
+            .flat_map(|spec| protections(spec, &OWN))
+            .collect();
+        specs.iter().any(|spec| refuses_all(spec)) || suffices(policy, &given)
+    })
 }
 
 fn suffices(policy: &Document, given: &BTreeSet<Protection>) -> bool {
     let spec = &policy.object["spec"];
-    let needed = BTreeSet::from_iter(protections(spec, &FOREIGN));
+    // Other gateways group these fields, for example below `traffic`.
+    let groups = spec
+        .as_object()
+        .into_iter()
+        .flat_map(|fields| fields.values());
+    let groups = groups
+        .filter(|_| policy.group != operator_envoy::GROUP)
+        .chain([spec]);
+    let needed: BTreeSet<_> = groups
+        .flat_map(|group| protections(group, &FOREIGN))
+        .collect();
     let one_of: &[Protection] = match policy.kind.as_str() {
         "RequestAuthentication" => &[Authentication],
         "RateLimitPolicy" => &[RateLimit],
@@ -137,28 +143,4 @@ fn protections<'v>(
 fn refuses_all(spec: &Value) -> bool {
     let is_denied = |range: &&str| list(&spec["clientIPs"]["deny"]).any(|one| one == range);
     ["0.0.0.0/0", "::/0"].iter().all(is_denied)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_selector_targets_only_the_objects_that_meet_its_expressions() {
-        let (key, route) = (
-            Kind::HttpRoute.object("a", "shop"),
-            json!({"metadata": {"labels": {"tier": "public"}}}),
-        );
-        for (operator, expected) in [("In", 0), ("NotIn", 1), ("Exists", 1), ("DoesNotExist", 0)] {
-            let expressions = json!([{"key": "tier", "operator": operator, "values": ["staff"]}]);
-            let spec = json!({"targetSelectors": [{"kind": "HTTPRoute", "matchExpressions": expressions}]});
-            assert_eq!(
-                sections(&spec, &key, &route).count(),
-                expected,
-                "{operator}"
-            );
-        }
-    }
 }
