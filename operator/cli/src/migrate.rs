@@ -4,18 +4,22 @@ mod compare;
 mod envoy;
 mod input;
 mod metadata;
+mod replay;
 mod report;
 
 use std::path::PathBuf;
 
 use anyhow::ensure;
+use api::Kind;
 use operator_ingress::{Conversion, Options, Verdict, convert, is_ingress};
 use operator_objects::Document;
 use operator_objects::manifest::is_dns_subdomain;
 
 use self::compare::Address;
 use self::input::{Input, NamespacedName};
+use self::replay::Replay;
 use crate::cluster::Cluster;
+use crate::foreign::{list_policies, warnings_for_conversion};
 use crate::output::Output;
 use crate::terminal;
 
@@ -70,6 +74,8 @@ pub(crate) struct Migrate {
     #[arg(long, num_args = 2, value_names = ["OLD", "NEW"], action = clap::ArgAction::Set)]
     compare: Vec<Address>,
     #[command(flatten)]
+    replay: Replay,
+    #[command(flatten)]
     output: Output,
 }
 
@@ -81,11 +87,26 @@ impl Migrate {
     ) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
         let (namespace, config_map) = (self.namespace.as_deref(), self.config_map.as_ref());
+        let is_replay = !self.replay.logs.is_empty();
+        let is_proof = is_replay || !self.compare.is_empty();
+        let is_piped = |paths: &[PathBuf]| paths.iter().any(|path| path.as_os_str() == "-");
+        ensure!(
+            !is_piped(&paths) || !is_piped(&self.replay.logs),
+            "the manifests and the log cannot both be standard input; pass a file for one of them"
+        );
+        let mut policies = None;
         let documents = match (paths.is_empty(), self.from) {
             (true, Some(Source::EnvoyGateway)) => {
                 envoy::from_cluster(&cluster.await?, namespace).await?
             }
-            (true, _) => input::from_cluster(&cluster.await?, namespace, config_map).await?,
+            (true, _) => {
+                let cluster = cluster.await?;
+                let documents = input::from_cluster(&cluster, namespace, config_map).await?;
+                if !is_proof {
+                    policies = Some(Box::pin(list_policies(&cluster, namespace, true)).await);
+                }
+                documents
+            }
             (false, _) => input::from_files(&paths, namespace)?,
         };
         let has_policies = documents.iter().any(operator_envoy::is_policy);
@@ -93,8 +114,8 @@ impl Migrate {
             || has_policies && !documents.iter().any(is_ingress),
             |from| from == Source::EnvoyGateway,
         );
-        let (input, mut conversion) = if is_from_envoy {
-            ensure!(self.compare.is_empty(), "--compare needs Ingresses");
+        let (mut input, mut conversion) = if is_from_envoy {
+            ensure!(!is_proof, "--compare and --replay need Ingresses");
             let input = envoy::select(documents, namespace)?;
             let conversion = operator_envoy::convert(&input.documents);
             (input, conversion)
@@ -105,6 +126,30 @@ impl Migrate {
         if let [old, new] = &self.compare[..] {
             return compare::run(old, new, &conversion.samples, self.output).await;
         }
+        if is_replay {
+            return self
+                .replay
+                .run(&input, &conversion, &self.options(), namespace, self.output);
+        }
+        let policies = policies.unwrap_or_default();
+        if !policies.unread.is_empty() {
+            input.notes.push(format!(
+                "these cannot be listed, and can restrict requests: {}",
+                policies.unread.join(", ")
+            ));
+        }
+        let mut documents = std::mem::take(&mut input.documents);
+        documents.extend(policies.documents);
+        documents.retain(|one| !is_from_envoy || !operator_envoy::is_policy(one));
+        input
+            .notes
+            .extend(warnings_for_conversion(documents, |kind| {
+                if is_from_envoy {
+                    kind == Kind::Gateway || kind.route().is_some()
+                } else {
+                    kind == Kind::Ingress
+                }
+            }));
         let manifests = report::manifests(&conversion)?;
         terminal::print(
             &self
@@ -142,16 +187,7 @@ impl Migrate {
         if input.documents.iter().any(operator_envoy::is_policy) {
             input.notes.push("the policies of Envoy Gateway are left out; convert them with --from envoy-gateway".into());
         }
-        let options = Options {
-            gateway_class: self.gateway_class.clone(),
-            shared_hosts: self.shared_hosts,
-            default_certificate: self.default_certificate.clone(),
-            ignores_passthrough: self.ignore_passthrough,
-            is_exact: self.exact,
-            firewall: self.firewall.clone(),
-            ..Options::default()
-        };
-        let mut conversion = convert(&input.documents, input.config_map.as_ref(), &options);
+        let mut conversion = convert(&input.documents, input.config_map.as_ref(), &self.options());
         // A cluster has its Certificates already.
         if are_from_files {
             conversion
@@ -159,6 +195,18 @@ impl Migrate {
                 .splice(..0, metadata::certificates(&input.documents));
         }
         Ok((input, conversion))
+    }
+
+    fn options(&self) -> Options {
+        Options {
+            gateway_class: self.gateway_class.clone(),
+            shared_hosts: self.shared_hosts,
+            default_certificate: self.default_certificate.clone(),
+            ignores_passthrough: self.ignore_passthrough,
+            is_exact: self.exact,
+            firewall: self.firewall.clone(),
+            ..Options::default()
+        }
     }
 }
 

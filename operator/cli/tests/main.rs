@@ -14,6 +14,7 @@ mod migrate;
 mod plan;
 mod policies;
 mod pools;
+mod replay;
 mod repository;
 mod restrictions;
 mod two_names;

@@ -30,6 +30,7 @@ mod policy;
 mod proc;
 mod processors;
 mod propagation;
+mod replay;
 mod rollback;
 mod scale;
 mod series;
@@ -149,6 +150,12 @@ enum Bench {
     },
     /// CPU for each kind of request, also those of `tls` and `grpc`, with latency and memory, compared with HAProxy, nginx, Envoy and Pingora
     Proxy(compare::Options),
+    /// Time and memory of `shardway migrate --replay` for a long access log
+    Replay {
+        /// Lines of the log
+        #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(10..))]
+        lines: u32,
+    },
     /// Roll 10,000 routes back under traffic, and measure the time until a bad staged change is reverted
     Rollback(rollback::Options),
     /// Start, restart, memory, commands and changes with 10,000 Gateways, 100,000 routes and 1,000 tenants
@@ -226,6 +233,7 @@ fn main() -> ExitCode {
         Bench::Soak(options) => soak::soak(options),
         Bench::Propagation { routes, samples } => propagation::propagation(&routes, samples),
         Bench::Proxy(options) => options.run(compare::proxy),
+        Bench::Replay { lines } => replay::replay(lines as usize),
         Bench::Rollback(options) => rollback::rollback(options),
         Bench::Scale(options) => scale::scale(options),
         Bench::Series(workload) => cardinality::series(workload),

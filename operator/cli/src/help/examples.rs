@@ -24,6 +24,7 @@ const EXAMPLES: &[(&str, &str, &str)] = &[
     ("check",      "Fail for errors and warnings",                                      "shardway check manifests/ --strict"),
     ("check",      "Check the output of a chart",                                       "helm template ./chart | shardway check -"),
     ("migrate",    "Convert the Ingresses of a namespace in the cluster",               "shardway migrate -n shop > shop.yaml"),
+    ("migrate",    "Compare a log of ingress-nginx with what Shardway would do",        "shardway migrate --replay access.log.gz"),
     ("migrate",    "Convert the policies of Envoy Gateway in files",                    "shardway migrate --from envoy-gateway policies/"),
     ("completion", "bash, in ~/.bashrc",                                                "source <(shardway completion bash)"),
     ("completion", "zsh, in ~/.zshrc after compinit",                                   "source <(shardway completion zsh)"),
