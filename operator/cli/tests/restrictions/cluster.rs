@@ -15,6 +15,7 @@ use operator_objects::spec::{Event, Rejected};
 use operator_objects::{Decoded, Unread};
 use operator_placement::{AddressMode, PortRules};
 use operator_planner::{Plan, Planner, Settings, committed_fact};
+use operator_versions::Input;
 use serde_json::{Value, json};
 use shard_proxy_table::head::Headers;
 use shard_proxy_table::head::request::Parts;
@@ -170,11 +171,11 @@ impl Cluster {
     }
 
     pub(super) fn suffer(mut self, fault: &Fault) -> Self {
-        let translated = self
-            .planner
-            .versions_mut()
-            .translate(Vec::from_iter(fault.event()));
-        let change = self.planner.change(&self.committed, translated);
+        let input = Input::Events {
+            events: fault.event().into_iter().collect(),
+            has_other_unread: false,
+        };
+        let change = self.planner.apply(&self.committed, input).unwrap();
         self.commit(change.plan);
         self
     }
@@ -199,7 +200,7 @@ impl Cluster {
                 ..Default::default()
             },
         });
-        planner.versions_mut().enable_reads_by_name();
+        planner.versions_mut().environment().enable_reads_by_name();
         planner.set_secret_seed([7; 32]);
         let others = objects
             .iter()
