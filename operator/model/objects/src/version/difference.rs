@@ -148,6 +148,13 @@ fn summary(part: &Value) -> String {
 }
 
 fn compare(path: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
+    let shown = |value: &Value| {
+        if *value == "" {
+            "\"\"".to_owned()
+        } else {
+            plain(value)
+        }
+    };
     match (old, new) {
         _ if old == new => {}
         (Value::Object(before), Value::Object(after)) => {
@@ -166,12 +173,12 @@ fn compare(path: &str, old: &Value, new: &Value, lines: &mut Vec<String>) {
                 compare(&format!("{path}[{at}]"), old, new, lines);
             }
         }
-        (Value::Null, _) => lines.push(format!("{path} set to {}", plain(new))),
-        (_, Value::Null) => lines.push(format!("{path} removed, was {}", plain(old))),
+        (Value::Null, _) => lines.push(format!("{path} set to {}", shown(new))),
+        (_, Value::Null) => lines.push(format!("{path} removed, was {}", shown(old))),
         _ => lines.push(format!(
             "{path} changed from {} to {}",
-            plain(old),
-            plain(new)
+            shown(old),
+            shown(new)
         )),
     }
 }
