@@ -7,9 +7,11 @@
 //! **Invariants**
 //! - Each file of the input is read as a manifest, is consumed by a renderer, or is [`Unread`].
 //! - The files can come from a stranger, and the output can become a public comment. So they
-//!   cannot cause a download, start a program, or have a file outside the tree read.
+//!   cannot start a program, have a file outside the tree read, or cause a download from a place
+//!   that the user has not allowed.
 //! - The user's files never change. Renderers get a checked copy, and no shell is involved.
 
+mod application_sets;
 pub(crate) mod assumed;
 mod chart;
 mod deployers;
@@ -17,9 +19,14 @@ mod environments;
 mod git;
 mod kustomization;
 mod loaded;
+mod patterns;
+mod process;
 mod programs;
+mod remote;
+pub(crate) mod renamed;
 mod render;
 mod stage;
+mod templates;
 mod tree;
 pub(crate) mod variables;
 mod written;
@@ -27,6 +34,7 @@ mod written;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use anyhow::{bail, ensure};
 use operator_objects::Document;
@@ -35,8 +43,9 @@ use serde_json::Value;
 pub(crate) use self::environments::{Environments, environments};
 pub(crate) use self::loaded::{Invalid, Loaded, Objects, load};
 use self::programs::Programs;
+use self::remote::Charts;
 use self::tree::Tree;
-pub(crate) use self::tree::{File, Role};
+pub(crate) use self::tree::{File, Role, parse_settings};
 
 /// The flags that say how to read a repository.
 #[derive(Debug, clap::Args)]
@@ -53,6 +62,12 @@ pub(crate) struct Repository {
     /// A file of values, relative to each chart that Flux or Argo CD does not configure. Implies --render. Can be repeated
     #[arg(long, value_name = "FILE")]
     values: Vec<PathBuf>,
+    /// Render remote charts from the archives NAME-VERSION.tgz in this folder. Implies --render
+    #[arg(long, value_name = "FOLDER")]
+    charts: Option<PathBuf>,
+    /// Let helm download the charts below this URL, into --charts if that is set. Implies --render. Can be repeated
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    pull_from: Vec<String>,
 }
 
 /// One side of a comparison.
@@ -82,6 +97,10 @@ pub(crate) struct Unread {
     pub(crate) shown: String,
     /// The cause and the fix.
     pub(crate) reason: String,
+    /// For a part that a renderer leaves out, all settings that decide its output.
+    pub(crate) settings: Option<Value>,
+    /// Whether it is a file that no renderer is known to need.
+    pub(crate) is_unused: bool,
     file: Option<PathBuf>,
     /// A digest of what else decides its effect.
     context: Option<blake3::Hash>,
@@ -92,6 +111,8 @@ pub(crate) struct Followed {
     pub(crate) document: Document,
     /// Its settings that the rendering does not apply.
     pub(crate) rest: Value,
+    /// The spec of the object whose version of a chart was rendered.
+    pub(crate) source: Option<Value>,
 }
 
 impl Repository {
@@ -100,7 +121,11 @@ impl Repository {
     }
 
     pub(crate) fn renders(&self) -> bool {
-        self.render || self.has_base() || !self.values.is_empty()
+        self.render || self.has_base() || !self.values.is_empty() || self.has_charts()
+    }
+
+    fn has_charts(&self) -> bool {
+        self.charts.is_some() || !self.pull_from.is_empty()
     }
 
     /// Reads the earlier manifests, if `--base` or `from` names some, and the new ones.
@@ -110,7 +135,11 @@ impl Repository {
         paths: &[PathBuf],
     ) -> anyhow::Result<(Option<Input>, Input)> {
         let is_piped = |paths: &[PathBuf]| paths.iter().any(|path| path == Path::new("-"));
-        let (old, new) = if let Some(base) = &self.base {
+        ensure!(
+            !self.has_charts() || !(is_piped(from) || is_piped(paths)),
+            "--charts and --pull-from cannot read standard input; pass a file or a folder"
+        );
+        let (mut old_tree, mut new_tree) = if let Some(base) = &self.base {
             ensure!(!is_piped(paths), "--base cannot read standard input");
             let [old, new] = git::trees(base, self.head.as_deref(), paths)?;
             (Some(old), new)
@@ -123,16 +152,26 @@ impl Repository {
             (old.transpose()?, Tree::in_place(paths, self.renders())?)
         };
         let (mut programs, mut unused_values) = (Programs::default(), self.values.clone());
-        let mut read = |tree: Tree| -> anyhow::Result<Input> {
-            let mut input = if self.renders() {
-                render::read(&tree, &self.values, &mut unused_values, &mut programs)?
+        let charts = Rc::new(Charts::new(self.charts.as_deref(), &self.pull_from)?);
+        for tree in old_tree.iter_mut().chain([&mut new_tree]) {
+            tree.charts = Rc::clone(&charts);
+        }
+        let mut read = |tree: &Tree| {
+            if self.renders() {
+                render::read(tree, &self.values, &mut unused_values, &mut programs)
             } else {
-                written::read(&tree)?
-            };
-            input._tree = Some(tree);
-            Ok(input)
+                written::read(tree)
+            }
         };
-        let (mut old, mut new) = (old.map(&mut read).transpose()?, read(new)?);
+        let (mut old, mut new) = loop {
+            let sides = (
+                old_tree.as_ref().map(&mut read).transpose()?,
+                read(&new_tree)?,
+            );
+            if !charts.exclude_partly_rendered() {
+                break sides;
+            }
+        };
         if let Some(unused) = unused_values.first() {
             bail!(
                 "--values {}: no chart has this file; write its path from the folder of Chart.yaml",
@@ -141,7 +180,10 @@ impl Repository {
         }
         if let Some(old) = &mut old {
             new.match_failures(old)?;
+            old._tree = old_tree;
         }
+        new._tree = Some(new_tree);
+        new.failures.extend(charts.failures());
         Ok((old, new))
     }
 }
@@ -178,6 +220,8 @@ impl Unread {
             name: tree.name(path),
             shown: tree.shown(path),
             reason: reason.to_owned(),
+            settings: None,
+            is_unused: tree.contains(path),
             file: Some(path.to_owned()),
             context: None,
         };
@@ -188,6 +232,25 @@ impl Unread {
             unread.file = None;
         }
         unread
+    }
+
+    /// A folder or a manifest. `context` changes whenever its effect can.
+    fn manifests(name: String, shown: String, reason: String, context: blake3::Hash) -> Self {
+        Self {
+            name,
+            shown,
+            reason,
+            settings: None,
+            is_unused: false,
+            file: None,
+            context: Some(context),
+        }
+    }
+
+    /// The content of a file, unless it is too large or is no text.
+    pub(crate) fn text(&self) -> Option<String> {
+        let file = std::fs::File::open(self.file.as_ref()?);
+        file.and_then(api_yaml::read).ok()
     }
 
     /// Whether the other side has it with the same content. A file that cannot be read differs.

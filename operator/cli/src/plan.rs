@@ -1,7 +1,10 @@
 //! `plan`: what manifests would do to requests, compared with a running installation or with other manifests.
 
+mod content;
 mod folders;
+mod foreign;
 mod ignored;
+mod other_files;
 mod running;
 mod text;
 mod unjudged;

@@ -1,8 +1,10 @@
 //! `plan` and `check` on repositories as they are, with the real git, Kustomize and Helm.
 
+mod applications;
 mod checks;
 mod rendering;
 mod unread;
+mod unrelated;
 mod untrusted;
 mod workflow;
 
@@ -328,5 +330,79 @@ fn a_line_has_the_old_and_the_new_value() {
             code,
             &["Gateway shop/web: / of shop.test:80", line],
         );
+    }
+}
+
+#[test]
+fn an_empty_value_is_shown_with_quotes() {
+    let route = |prefix: &str| {
+        let filter = format!(
+            "rules: [{{filters: [{{type: URLRewrite, urlRewrite: {{path: {{type: ReplacePrefixMatch, replacePrefixMatch: '{prefix}'}}}}}}], "
+        );
+        ROUTE.replace("rules: [{", &filter)
+    };
+    let repository = Repository::protected(&[("route.yaml", &route(""))]);
+    let result = repository.plan(&[("route.yaml", &route("/a"))]);
+    expect(result, 0, &[r#"changed from "" to /a"#]);
+}
+
+#[test]
+fn a_renamed_secret_with_equal_content_changes_nothing() {
+    let policy = |name: &str| {
+        let fields = format!("basicAuth: {{secretRef: {{name: {name}}}}}");
+        POLICY.replace("clientIPs: {allow: ['10.0.0.0/8']}", &fields)
+    };
+    let secret = |name: &str, user: &str| {
+        let data = format!("stringData: {{auth: '{user}:{{SHA}}qUqP5cyxm6YcTAhz05Hph5gvu9M='}}");
+        object("v1", "Secret", name, &data)
+    };
+    let old = [
+        ("policy.yaml", &*policy("users-1")),
+        ("users.yaml", &*secret("users-1", "a")),
+    ];
+    let repository = Repository::protected(&old);
+    let plan = |used, user| {
+        repository.plan(&[
+            ("policy.yaml", &policy(used)),
+            ("users.yaml", &secret("users-2", user)),
+        ])
+    };
+    expect(
+        plan("users-2", "a"),
+        0,
+        &[NO_EFFECT, "is renamed to users-2"],
+    );
+    expect(plan("users-2", "b"), 3, &[]);
+    let (_, text) = plan("users-1", "a");
+    assert!(
+        text.contains("Problems:") && !text.contains(NO_EFFECT),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_mistyped_service_is_a_new_problem() {
+    let service = object("v1", "Service", "admin", "spec: {ports: [{port: 80}]}");
+    let repository = Repository::protected(&[("service.yaml", &service)]);
+    let second = ROUTE
+        .replace("admin, namespace", "b, namespace")
+        .replace("shop.test", "b.test");
+    for (file, route, backend, code) in [
+        ("route.yaml", ROUTE, "backoffice", 1),
+        ("b.yaml", &second, "amdin", 1),
+        ("b.yaml", &second, "of-a-chart", 0),
+    ] {
+        let changes = [(
+            file,
+            &*route.replace("admin, port", &format!("{backend}, port")),
+        )];
+        for line in [
+            "plan --base HEAD --fail-on new-problems",
+            "check --base HEAD --assume",
+        ] {
+            let (found, text) = repository.run_after(&changes, line);
+            assert_eq!(found.min(1), code, "{line} {backend}: {text}");
+        }
+        expect(repository.plan(&changes), 0, &[]);
     }
 }

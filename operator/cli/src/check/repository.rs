@@ -7,7 +7,7 @@ use operator_objects::{Document, FileLine, Problem};
 use operator_source::Manifests;
 
 use super::problems::{self, Findings};
-use crate::input::assumed::{adopt_classes, referred_placeholders};
+use crate::input::assumed::{adopt_classes, mistyped_services, referred_placeholders};
 use crate::input::variables::StandIns;
 use crate::input::{self, File, Input, Loaded, Objects, Role, environments};
 
@@ -29,7 +29,12 @@ pub(super) fn find(old: Option<Input>, mut new: Input, assumes: bool) -> Finding
         });
         let objects = loaded.each_ref().map(|side| side.objects.clone());
         // A Service that only the old side has is deleted, and must not be assumed.
-        let assumed = referred_placeholders(&objects, &Objects::new());
+        let mut assumed = referred_placeholders(&objects, &Objects::new());
+        if is_compared {
+            for mistyped in mistyped_services(&objects, &assumed) {
+                assumed.remove(&mistyped.missing);
+            }
+        }
         let [before, mut after] = [0, 1].map(|side| check(&files[side], &loaded[side], &assumed));
         remove_known(&mut after.problems, &before.problems);
         remove_known(&mut after.notes, &before.notes);

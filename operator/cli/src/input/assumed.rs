@@ -6,6 +6,7 @@ use api::{Kind, ObjectKey};
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
 use operator_objects::spec::{Event, Object, Reference};
+use operator_objects::version::Version;
 use operator_objects::{Decoded, Document, Provenance, manifest};
 use operator_source::placeholder_secret;
 use serde_json::json;
@@ -42,14 +43,12 @@ pub(crate) fn adopt_classes(sides: [&mut Input; 2]) -> BTreeMap<ObjectKey, [serd
 
 /// The Secrets and Services that objects refer to, and that neither side has.
 pub(crate) fn referred_placeholders(sides: &[Objects], common: &Objects) -> Objects {
-    let (mut secrets, mut services) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<u16>>::new());
+    let (mut secrets, mut certificates) = (BTreeSet::new(), BTreeSet::new());
+    let mut services = BTreeMap::<_, BTreeSet<u16>>::new();
     for side in sides {
         let (index, ingresses) = index_of(side.values().chain(common.values()));
-        let derived = Vec::from_iter(
-            ingresses
-                .derived_objects()
-                .filter_map(|key| index.copy_of(key)),
-        );
+        let derived = ingresses.derived_objects();
+        let derived: Vec<Object> = derived.filter_map(|key| index.copy_of(key)).collect();
         for object in side.values().chain(&derived) {
             let in_namespace = |kind: Kind, namespace: &Option<String>, name| {
                 kind.object(namespace.as_ref().unwrap_or(&object.meta().namespace), name)
@@ -57,11 +56,10 @@ pub(crate) fn referred_placeholders(sides: &[Objects], common: &Objects) -> Obje
             for reference in object.references() {
                 match reference {
                     Reference::Certificate(to) => {
-                        _ = secrets
-                            .insert(in_namespace(Kind::Secret, &to.namespace, &to.name), true);
+                        certificates.insert(in_namespace(Kind::Secret, &to.namespace, &to.name));
                     }
                     Reference::Data(to) if Kind::of(to) == Some(Kind::Secret) => {
-                        _ = secrets.entry(to.clone()).or_insert(false);
+                        secrets.insert(to.clone());
                     }
                     Reference::Backend(to) if to.kind == Kind::Service => services
                         .entry(in_namespace(Kind::Service, &to.namespace, &to.name))
@@ -72,9 +70,10 @@ pub(crate) fn referred_placeholders(sides: &[Objects], common: &Objects) -> Obje
             }
         }
     }
-    let secrets = secrets
-        .iter()
-        .map(|(key, is_certificate)| placeholder_secret(key, *is_certificate));
+    let secrets = secrets.union(&certificates).map(|key| {
+        let is_certificate = certificates.contains(key);
+        placeholder_secret(key, is_certificate)
+    });
     let all = secrets.chain(
         services
             .iter()
@@ -85,12 +84,71 @@ pub(crate) fn referred_placeholders(sides: &[Objects], common: &Objects) -> Obje
         .collect()
 }
 
-fn placeholder_service(key: &ObjectKey, ports: &BTreeSet<u16>) -> Option<Object> {
-    let ports = Vec::from_iter(
-        ports
+/// A new reference to a missing Service that is probably a mistake.
+pub(crate) struct Mistyped {
+    pub(crate) user: ObjectKey,
+    pub(crate) missing: ObjectKey,
+    /// The Service of the manifests that it replaces or resembles.
+    pub(crate) meant: ObjectKey,
+}
+
+/// Finds them among the objects that differ. `assumed` has the Services that neither side has.
+pub(crate) fn mistyped_services([old, new]: &[Objects; 2], assumed: &Objects) -> Vec<Mistyped> {
+    let mut found = Vec::new();
+    let is_service = |key: &&ObjectKey| Kind::of(key) == Some(Kind::Service);
+    let defined: BTreeSet<&ObjectKey> = new.keys().filter(is_service).collect();
+    let used =
+        std::cell::LazyCell::new(|| old.values().flat_map(services_of).collect::<BTreeSet<_>>());
+    for (user, object) in new
+        .iter()
+        .filter(|(key, object)| old.get(key) != Some(object))
+    {
+        let (before, after) = (
+            old.get(user).map(services_of).unwrap_or_default(),
+            services_of(object),
+        );
+        for missing in after
             .iter()
-            .map(|port| json!({"name": format!("p{port}"), "port": port})),
-    );
+            .filter(|key| assumed.contains_key(key) && !used.contains(key))
+        {
+            let similar = defined.iter().copied().find(|key| {
+                key.namespace == missing.namespace && is_similar(&key.name, &missing.name)
+            });
+            let replaced = before.difference(&after).find(|key| defined.contains(key));
+            found.extend(similar.or(replaced).map(|meant| Mistyped {
+                user: user.clone(),
+                missing: missing.clone(),
+                meant: meant.clone(),
+            }));
+        }
+    }
+    found
+}
+
+fn services_of(object: &Object) -> BTreeSet<ObjectKey> {
+    let version = Version::of(object.meta().stored.0.as_deref());
+    let all = version.dependencies(&object.meta().namespace).into_iter();
+    all.filter(|key| Kind::of(key) == Some(Kind::Service))
+        .collect()
+}
+
+/// Whether two names differ by one wrong, missing or swapped letter.
+fn is_similar(own: &str, other: &str) -> bool {
+    let (mut own, mut other) = (own.as_bytes(), other.as_bytes());
+    while !own.is_empty() && own.first() == other.first() {
+        (own, other) = (&own[1..], &other[1..]);
+    }
+    while !own.is_empty() && own.last() == other.last() {
+        (own, other) = (&own[..own.len() - 1], &other[..other.len() - 1]);
+    }
+    own.len().max(other.len()) <= 1 || (own.len() == 2 && own.iter().eq(other.iter().rev()))
+}
+
+fn placeholder_service(key: &ObjectKey, ports: &BTreeSet<u16>) -> Option<Object> {
+    let ports: Vec<_> = ports
+        .iter()
+        .map(|port| json!({"name": format!("p{port}"), "port": port}))
+        .collect();
     let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": key.namespace, "name": key.name}, "spec": {"ports": ports}});
     match operator_objects::decode(
         &manifest::parse(&service.to_string()).pop()?.ok()?,

@@ -1,13 +1,15 @@
 //! Stages a chart, so that Helm downloads nothing.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use serde_json::{Value, json};
 
-use super::stage::Stage;
-use super::tree::Tree;
+use super::remote::Chart;
+use super::stage::{Omitted, Stage};
+use super::tree::{Tree, parse_settings};
 use crate::objects::{list, text};
 
 /// The folders of a chart and of its dependencies. Links and dependencies can form cycles.
@@ -16,12 +18,16 @@ const FOLDERS_MAX: usize = 10_000;
 /// The arguments of `helm template`.
 #[derive(Default)]
 pub(super) struct Release {
+    /// A folder of the repository, or the place of `archive`.
     pub(super) chart: PathBuf,
+    pub(super) archive: Option<PathBuf>,
     pub(super) name: String,
     pub(super) namespace: String,
     pub(super) value_files: Vec<PathBuf>,
-    /// The text of further values, which override the files.
-    pub(super) values: Option<String>,
+    /// Whether the files replace the chart's `values.yaml`, as in Flux.
+    pub(super) replaces_defaults: bool,
+    /// The texts of further values, which override the files and each other.
+    pub(super) values: Vec<String>,
     /// Flags such as `--set=NAME=VALUE`.
     pub(super) parameters: Vec<String>,
 }
@@ -35,10 +41,26 @@ struct Folder {
 }
 
 impl Release {
+    /// A release of a remote chart. Its place is equal for all versions.
+    pub(super) fn of_archive(chart: &Chart, archive: PathBuf) -> Self {
+        Self {
+            chart: Path::new("/remote").join(&chart.name),
+            archive: Some(archive),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn stage(&self, tree: &Tree) -> Stage {
-        let mut stage = Stage::default();
-        let result = self.add_folders(&mut stage, tree);
-        stage.refuse_on(result);
+        let (mut stage, mut names) = (Stage::default(), BTreeSet::new());
+        if let Some(archive) = &self.archive {
+            stage.archives.insert(self.chart.clone(), archive.clone());
+        } else {
+            let result = self.add_folders(&mut stage, &mut names, tree);
+            stage.refuse_on(result);
+        }
+        if self.replaces_defaults {
+            stage.add_settings(self.chart.join("values.yaml"), json!({}));
+        }
         for file in &self.value_files {
             let result = stage.depend_on(file, tree);
             stage.refuse_on(result);
@@ -49,8 +71,14 @@ impl Release {
             !file.starts_with(&templates)
                 || tree.text(file).is_ok_and(|text| text.contains("define"))
         };
-        stage.omitted.files = stage.inputs.iter().filter(is_shared).cloned().collect();
-        stage.omitted.settings.push(self.settings(tree));
+        if !names.is_empty() {
+            let omitted = Omitted {
+                names,
+                settings: vec![self.settings(tree)],
+                files: stage.inputs.iter().filter(is_shared).cloned().collect(),
+            };
+            stage.omitted.insert(self.chart.clone(), omitted);
+        }
         stage
     }
 
@@ -61,18 +89,30 @@ impl Release {
             .iter()
             .map(|file| tree.name(file))
             .collect();
-        let chart = tree.name(&self.chart);
-        json!([
-            chart,
-            self.name,
-            self.namespace,
-            files,
-            self.values,
-            self.parameters
-        ])
+        let values: Value = self
+            .values
+            .iter()
+            .map(|text| parse_settings(text))
+            .collect();
+        json!({
+            "chart": tree.name(&self.chart),
+            "archive": self.archive,
+            "name": self.name,
+            "namespace": self.namespace,
+            "valueFiles": files,
+            "replacesDefaults": self.replaces_defaults,
+            "values": values,
+            "parameters": self.parameters,
+        })
     }
 
-    fn add_folders(&self, stage: &mut Stage, tree: &Tree) -> anyhow::Result<()> {
+    /// `omitted` gets the dependencies that would need a download.
+    fn add_folders(
+        &self,
+        stage: &mut Stage,
+        omitted: &mut BTreeSet<String>,
+        tree: &Tree,
+    ) -> anyhow::Result<()> {
         let mut waiting = vec![Folder {
             original: self.chart.clone(),
             place: self.chart.clone(),
@@ -98,7 +138,7 @@ impl Release {
                 }
             }
             if folder.is_built {
-                waiting.extend(dependencies(&folder, stage, tree)?);
+                waiting.extend(dependencies(&folder, stage, omitted, tree)?);
             }
         }
         ensure!(
@@ -111,7 +151,12 @@ impl Release {
 
 /// Returns the dependencies that are elsewhere in the repository. An empty chart takes the place of
 /// each one that would need a download.
-fn dependencies(chart: &Folder, stage: &mut Stage, tree: &Tree) -> anyhow::Result<Vec<Folder>> {
+fn dependencies(
+    chart: &Folder,
+    stage: &mut Stage,
+    omitted: &mut BTreeSet<String>,
+    tree: &Tree,
+) -> anyhow::Result<Vec<Folder>> {
     let mut all = Vec::new();
     for name in ["Chart.yaml", "requirements.yaml"] {
         let file = chart.original.join(name);
@@ -134,13 +179,28 @@ fn dependencies(chart: &Folder, stage: &mut Stage, tree: &Tree) -> anyhow::Resul
                 place,
                 is_built: true,
             });
+        } else if let Some(archive) = archive_of(dependency, &all, &chart.original, tree) {
+            stage.archives.insert(place.with_extension("tgz"), archive);
         } else {
             let empty = json!({"apiVersion": "v2", "name": name, "version": "0.0.0"});
             stage.add_settings(place.join("Chart.yaml"), empty);
-            stage.omitted.names.insert(format!("the dependency {name}"));
+            omitted.insert(format!("the dependency {name}"));
         }
     }
     Ok(local)
+}
+
+fn archive_of(dependency: &Value, all: &[Value], chart: &Path, tree: &Tree) -> Option<PathBuf> {
+    let remote = Chart {
+        repository: text(&dependency["repository"]),
+        name: text(&dependency["name"]),
+        version: text(&dependency["version"]),
+    };
+    let mut aliases = all.iter().filter(|other| other["name"] == remote.name);
+    let has_one_version = aliases.all(|other| other["version"] == remote.version);
+    let user = format!("{} in {}", remote.name, tree.name(chart));
+    tree.charts
+        .archive(&user, has_one_version.then_some(&remote))
 }
 
 /// Whether the folder `charts` has a dependency, as `NAME` or as `NAME-VERSION.tgz`.

@@ -1,4 +1,4 @@
-//! The objects of Flux and Argo CD that apply a folder of the same repository.
+//! The objects of Flux and Argo CD that apply a folder of the same repository, or a chart.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -6,17 +6,21 @@ use std::path::{Path, PathBuf};
 use operator_objects::Document;
 use serde_json::{Map, Value, json};
 
+use super::application_sets::merge;
 use super::chart::Release;
 use super::kustomization::{self, Build};
+use super::patterns;
 use super::programs::Job;
-use super::tree::{Tree, folders_with, is_in};
+use super::remote::Chart;
+use super::tree::{Tree, folders_with, is_in, parse_settings};
 use crate::objects::{list, plain, text};
 
 /// The fields that decide only when and how often something is applied.
 #[rustfmt::skip] // a list
-const SCHEDULING: [&str; 12] = [
+const SCHEDULING: [&str; 16] = [
     "interval", "retryInterval", "timeout", "wait", "dependsOn", "healthChecks", "healthCheckExprs",
-    "install", "upgrade", "rollback", "revisionHistoryLimit", "info",
+    "install", "upgrade", "rollback", "revisionHistoryLimit", "info", "syncPolicy", "maxHistory",
+    "driftDetection", "test",
 ];
 /// The fields that Flux and Argo CD copy into a Kustomization.
 #[rustfmt::skip] // a list
@@ -25,10 +29,27 @@ const COPIED: [&str; 7] = [
 ];
 
 /// What an object applies.
+#[derive(Default)]
 pub(super) struct Deployment {
     pub(super) parts: Vec<Part>,
     /// The spec without the fields that `parts` cover.
     pub(super) rest: Value,
+    /// The spec of the object that has selected the version of a chart.
+    pub(super) source: Option<Value>,
+    /// A spec with the sources that no part covers, and with their values instead of references.
+    pub(super) unrendered: Option<Value>,
+    /// The files whose content is in `unrendered`, or in the settings of a part.
+    pub(super) files: Vec<PathBuf>,
+}
+
+/// Where the objects are that a deployer names.
+#[derive(Clone, Copy)]
+pub(super) struct Surroundings<'a> {
+    pub(super) tree: &'a Tree,
+    /// The output so far, the nearest object last. `None` if the deployer is not rendered yet.
+    pub(super) rendered: Option<&'a [Document]>,
+    /// The objects in the repository, as written.
+    pub(super) written: &'a [Document],
 }
 
 /// A folder, and how it becomes manifests.
@@ -46,23 +67,73 @@ pub(super) enum Content {
     Rendered(Job),
 }
 
-/// Returns `None` for any other object, and for one whose source is not in the repository.
-pub(super) fn deployment(document: &Document, tree: &Tree) -> Option<Deployment> {
+/// Whether a deployer can take values or a chart from an object.
+pub(super) fn is_source(document: &Document) -> bool {
+    api::Kind::ConfigMap.is(&document.group, &document.kind)
+        || document.group == "source.toolkit.fluxcd.io"
+}
+
+/// Returns `None` for any other object.
+pub(super) fn deployment(document: &Document, around: Surroundings<'_>) -> Option<Deployment> {
     let read = match (document.group.as_str(), document.kind.as_str()) {
         ("kustomize.toolkit.fluxcd.io", "Kustomization") => flux_kustomization,
         ("helm.toolkit.fluxcd.io", "HelmRelease") => flux_release,
         ("argoproj.io", "Application") => argo_application,
         _ => return None,
     };
-    let mut rest = document.object["spec"].clone();
-    let parts = read(document, &mut rest, tree)?;
-    SCHEDULING
-        .iter()
-        .for_each(|field| _ = take(&mut rest, field));
-    Some(Deployment { parts, rest })
+    let mut spec = document.object["spec"].clone();
+    // Its labels can attach routes to a listener.
+    let namespace = spec["syncPolicy"].get("managedNamespaceMetadata").cloned();
+    for field in SCHEDULING {
+        take(&mut spec, field);
+    }
+    spec.as_object_mut()?
+        .extend(namespace.map(|metadata| ("managedNamespaceMetadata".into(), metadata)));
+    let found = read(document, spec.clone(), around);
+    Some(found.unwrap_or_else(|| Deployment::unrendered(spec)))
 }
 
-fn flux_kustomization(_: &Document, spec: &mut Value, tree: &Tree) -> Option<Vec<Part>> {
+impl Deployment {
+    fn unrendered(spec: Value) -> Self {
+        Self {
+            unrendered: Some(spec),
+            ..Self::default()
+        }
+    }
+}
+
+impl<'a> Surroundings<'a> {
+    fn find(self, reference: &Value, user: &Document) -> Option<&'a Document> {
+        let namespace = reference["namespace"].as_str().unwrap_or(&user.namespace);
+        let is_named = |document: &&Document| {
+            reference["kind"] == document.kind && reference["name"] == document.name
+        };
+        let mut rendered = self.rendered?.iter().rev().filter(is_named);
+        rendered
+            .find(|document| document.namespace == namespace)
+            .or_else(|| {
+                // A patch of a source is noticed later, but not one of a ConfigMap.
+                let mut written = self.written.iter().filter(is_named);
+                let only = written.next().filter(|only| only.kind != "ConfigMap")?;
+                written
+                    .all(|other| other.object["spec"] == only.object["spec"])
+                    .then_some(only)
+            })
+    }
+
+    fn archive(self, user: &Document, chart: Option<&Chart>) -> Option<Release> {
+        self.rendered?;
+        let archive = self.tree.charts.archive(&user.key().to_string(), chart)?;
+        Some(Release::of_archive(chart?, archive))
+    }
+}
+
+fn flux_kustomization(
+    _: &Document,
+    mut rest: Value,
+    around: Surroundings<'_>,
+) -> Option<Deployment> {
+    let (spec, tree) = (&mut rest, around.tree);
     let path = text(&take(spec, "path"));
     // The root is the default, and nearly always that of another repository.
     let is_root = path.trim_matches(['.', '/']).is_empty();
@@ -83,12 +154,17 @@ fn flux_kustomization(_: &Document, spec: &mut Value, tree: &Tree) -> Option<Vec
         resources: flux_resources(&folder, tree)?,
         fields,
     });
-    Some(vec![Part {
+    let part = Part {
         folder,
         content: Content::Rendered(job),
         namespace: None,
         variables: take(spec, "postBuild"),
-    }])
+    };
+    Some(Deployment {
+        parts: vec![part],
+        rest,
+        ..Deployment::default()
+    })
 }
 
 /// Without a Kustomization, Flux takes each manifest below a folder, and each Kustomization whole.
@@ -118,95 +194,288 @@ fn flux_resources(folder: &Path, tree: &Tree) -> Option<Vec<PathBuf>> {
     )
 }
 
-fn flux_release(document: &Document, spec: &mut Value, tree: &Tree) -> Option<Vec<Part>> {
-    let is_complete = spec["valuesFrom"].is_null() && spec["postRenderers"].is_null();
-    let chart = spec.pointer_mut("/chart/spec")?;
-    if !is_complete || chart["sourceRef"]["kind"] != "GitRepository" {
-        return None;
+fn flux_release(
+    document: &Document,
+    mut spec: Value,
+    around: Surroundings<'_>,
+) -> Option<Deployment> {
+    let mut is_complete = spec["postRenderers"].is_null();
+    let mut values = Vec::new();
+    for reference in spec
+        .get_mut("valuesFrom")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+    {
+        let key = reference["valuesKey"].as_str().unwrap_or("values.yaml");
+        let map = around.find(reference, document);
+        let map =
+            map.filter(|map| map.object["sops"].is_null() && reference["targetPath"].is_null());
+        if let Some(text) = map.and_then(|map| map.object["data"][key].as_str()) {
+            values.push(text.to_owned());
+            *reference = json!({"values": parse_settings(text)});
+        } else {
+            is_complete = false;
+        }
     }
-    let folder = tree.folder(take(chart, "chart").as_str()?)?;
-    folder.join("Chart.yaml").is_file().then_some(())?;
-    let value_files: Option<Vec<PathBuf>> = list(&take(chart, "valuesFiles"))
-        .map(|file| file_at(tree, file.as_str()?))
-        .collect();
-    let target = take(spec, "targetNamespace").as_str().map(str::to_owned);
-    let name = match (take(spec, "releaseName"), &target) {
+    let mut rest = spec.clone();
+    let (chart, source) = if rest["chart"]["spec"]["sourceRef"]["kind"] == "GitRepository" {
+        (
+            local_chart(&mut rest, around.tree).filter(|_| is_complete),
+            None,
+        )
+    } else {
+        let (chart, source) = remote_chart(document, &mut rest, around)
+            .filter(|_| is_complete)
+            .unzip();
+        (around.archive(document, chart.as_ref()), source)
+    };
+    let Some(mut release) = chart else {
+        return Some(Deployment::unrendered(spec));
+    };
+    let target = take(&mut rest, "targetNamespace")
+        .as_str()
+        .map(str::to_owned);
+    release.name = match (take(&mut rest, "releaseName"), &target) {
         (Value::String(name), _) => name,
         (_, Some(target)) => format!("{target}-{}", document.name),
         (_, None) => document.name.clone(),
     };
-    let values = take(spec, "values");
-    let release = Release {
-        chart: folder.clone(),
-        name,
-        namespace: target.unwrap_or_else(|| document.namespace.clone()),
-        value_files: value_files?,
-        values: (!values.is_null()).then(|| values.to_string()),
-        parameters: Vec::new(),
-    };
-    Some(vec![Part {
-        folder,
-        namespace: Some(release.namespace.clone()),
-        content: Content::Rendered(Job::Helm(release)),
-        variables: Value::Null,
-    }])
+    release.namespace = target.unwrap_or_else(|| document.namespace.clone());
+    take(&mut rest, "valuesFrom");
+    let inline = take(&mut rest, "values");
+    values.extend((!inline.is_null()).then(|| inline.to_string()));
+    release.values = values;
+    Some(Deployment {
+        parts: vec![Part {
+            folder: release.chart.clone(),
+            namespace: Some(release.namespace.clone()),
+            content: Content::Rendered(Job::Helm(release)),
+            variables: Value::Null,
+        }],
+        rest,
+        source,
+        ..Deployment::default()
+    })
 }
 
-fn argo_application(document: &Document, spec: &mut Value, tree: &Tree) -> Option<Vec<Part>> {
-    let namespace = take(spec.get_mut("destination")?, "namespace")
-        .as_str()
-        .map(str::to_owned);
-    let sources = match spec.get_mut("sources") {
-        Some(Value::Array(sources)) => &mut sources[..],
-        _ => std::slice::from_mut(spec.get_mut("source")?),
+fn local_chart(spec: &mut Value, tree: &Tree) -> Option<Release> {
+    let chart = spec.pointer_mut("/chart/spec")?;
+    let folder = tree.folder(take(chart, "chart").as_str()?)?;
+    folder.join("Chart.yaml").is_file().then_some(())?;
+    let value_files: Vec<PathBuf> = list(&take(chart, "valuesFiles"))
+        .map(|file| file_at(tree, file.as_str()?))
+        .collect::<Option<_>>()?;
+    Some(Release {
+        chart: folder,
+        replaces_defaults: !value_files.is_empty(),
+        value_files,
+        ..Release::default()
+    })
+}
+
+/// Returns the chart of a HelmRelease, and the spec of its source.
+fn remote_chart(
+    release: &Document,
+    spec: &mut Value,
+    around: Surroundings<'_>,
+) -> Option<(Chart, Value)> {
+    let reference = spec
+        .get("chartRef")
+        .unwrap_or(&spec["chart"]["spec"]["sourceRef"]);
+    let source = around.find(reference, release)?;
+    let settings = &source.object["spec"];
+    let url = text(&settings["url"]);
+    let chart = match &*source.kind {
+        "OCIRepository" if settings["ref"]["digest"].is_null() => {
+            let (repository, name) = url.rsplit_once('/')?;
+            let version = settings["ref"]
+                .get("semver")
+                .unwrap_or(&settings["ref"]["tag"]);
+            Chart {
+                repository: repository.into(),
+                name: name.into(),
+                version: text(version),
+            }
+        }
+        "HelmRepository" => {
+            let chart = spec.pointer_mut("/chart/spec")?;
+            chart["valuesFiles"].is_null().then_some(())?;
+            Chart {
+                repository: url,
+                name: text(&take(chart, "chart")),
+                version: text(&take(chart, "version")),
+            }
+        }
+        _ => return None,
     };
-    let mut parts = Vec::new();
-    for source in sources {
+    spec["repository"] = chart.repository.clone().into();
+    Some((chart, settings.clone()))
+}
+
+fn argo_application(
+    document: &Document,
+    spec: Value,
+    around: Surroundings<'_>,
+) -> Option<Deployment> {
+    let (mut found, mut rest, mut others) = (Deployment::default(), spec.clone(), spec);
+    let namespace = take(rest.get_mut("destination")?, "namespace");
+    let single = take(&mut rest, "source");
+    let sources = match take(&mut rest, "sources") {
+        Value::Array(sources) if !sources.is_empty() => sources,
+        _ => vec![single],
+    };
+    let (mut rests, mut unrendered, mut is_complete) = (Vec::new(), Vec::new(), true);
+    for mut source in sources {
+        let mut own = source.clone();
         if source["path"].is_null() && source["chart"].is_null() {
             // It only provides files of values.
-            continue;
-        }
-        if !source["plugin"].is_null() || !source["chart"].is_null() {
-            return None;
-        }
-        let folder = tree.folder(take(source, "path").as_str()?)?;
-        let content = if folder.join("Chart.yaml").is_file() {
-            let mut release = argo_release(&folder, source, tree)?;
-            if release.name.is_empty() {
-                release.name.clone_from(&document.name);
+            rests.push(own);
+            unrendered.push(source);
+        } else if let Some((folder, mut content)) =
+            argo_content(document, &mut own, &mut found.files, around)
+        {
+            if let Content::Rendered(Job::Helm(release)) = &mut content {
+                if release.name.is_empty() {
+                    release.name.clone_from(&document.name);
+                }
+                release.namespace = namespace.as_str().unwrap_or("default").into();
             }
-            release.namespace = namespace.clone().unwrap_or_else(|| "default".into());
-            Content::Rendered(Job::Helm(release))
-        } else if kustomization::file_in(&folder).is_some() {
-            let mut none = Value::Null;
-            let options = source.get_mut("kustomize").unwrap_or(&mut none);
-            Content::Rendered(Job::Kustomize(Build {
-                fields: copied(options),
-                ..Build::of(&folder)
-            }))
+            found.parts.push(Part {
+                folder,
+                content,
+                namespace: namespace.as_str().map(str::to_owned),
+                variables: Value::Null,
+            });
+            rests.push(own);
         } else {
-            Content::Files(argo_files(&folder, &take(source, "directory"), tree)?)
-        };
-        parts.push(Part {
-            folder,
-            content,
-            namespace: namespace.clone(),
-            variables: Value::Null,
-        });
+            if has_no_manifest(&source, around.tree) {
+                merge(&mut source, &json!({"plugin": {}}));
+            }
+            inline_values(&mut source, &mut found.files, around.tree);
+            unrendered.push(source);
+            is_complete = false;
+        }
     }
-    (!parts.is_empty()).then_some(parts)
+    rest["sources"] = rests.into();
+    take(&mut others, "source");
+    others["sources"] = unrendered.into();
+    found.unrendered = (!is_complete || found.parts.is_empty()).then_some(others);
+    Some(Deployment { rest, ..found })
 }
 
-fn argo_release(chart: &Path, source: &mut Value, tree: &Tree) -> Option<Release> {
+/// Takes the fields that it applies from `source`. `files` gets those that override the source.
+fn argo_content(
+    application: &Document,
+    source: &mut Value,
+    files: &mut Vec<PathBuf>,
+    around: Surroundings<'_>,
+) -> Option<(PathBuf, Content)> {
+    let tree = around.tree;
+    source["plugin"].is_null().then_some(())?;
+    if let Value::String(name) = take(source, "chart") {
+        let url = text(&source["repoURL"]);
+        let chart = Chart {
+            repository: if url.contains("://") {
+                url
+            } else {
+                format!("oci://{url}")
+            },
+            name,
+            version: text(&take(source, "targetRevision")),
+        };
+        let settings = argo_release(None, source, tree);
+        let remote = around.archive(application, settings.as_ref().map(|_| &chart))?;
+        let release = Release {
+            chart: remote.chart.clone(),
+            archive: remote.archive,
+            ..settings?
+        };
+        return Some((remote.chart, Content::Rendered(Job::Helm(release))));
+    }
+    let folder = tree.folder(take(source, "path").as_str()?)?;
+    let overrides = [
+        ".argocd-source.yaml".to_owned(),
+        format!(".argocd-source-{}.yaml", application.name),
+    ];
+    let overrides: Vec<PathBuf> = overrides
+        .iter()
+        .map(|name| folder.join(name))
+        .filter(|file| file.is_file())
+        .collect();
+    for file in &overrides {
+        let settings = tree.settings(file).ok()?;
+        // Argo CD does not let the file choose another source.
+        for tool in ["helm", "kustomize", "directory", "plugin"] {
+            if let Some(fields) = settings.get(tool) {
+                merge(source, &json!({tool: fields}));
+            }
+        }
+    }
+    source["plugin"].is_null().then_some(())?;
+    let content = if folder.join("Chart.yaml").is_file() {
+        Content::Rendered(Job::Helm(argo_release(Some(&folder), source, tree)?))
+    } else if kustomization::file_in(&folder).is_some() {
+        let mut none = Value::Null;
+        let options = source.get_mut("kustomize").unwrap_or(&mut none);
+        Content::Rendered(Job::Kustomize(Build {
+            fields: copied(options),
+            ..Build::of(&folder)
+        }))
+    } else {
+        Content::Files(argo_files(&folder, &take(source, "directory"), tree)?)
+    };
+    files.extend(overrides);
+    source
+        .as_object_mut()?
+        .retain(|_, settings| *settings != json!({}));
+    Some((folder, content))
+}
+
+/// Whether a source is a folder that only a plugin can read, which Argo CD selects by itself.
+fn has_no_manifest(source: &Value, tree: &Tree) -> bool {
+    let folder = source["path"].as_str().and_then(|path| tree.folder(path));
+    folder.is_some_and(|folder| argo_files(&folder, &Value::Null, tree).is_none())
+}
+
+/// Replaces the names of the repository's files of values by their content.
+fn inline_values(source: &mut Value, files: &mut Vec<PathBuf>, tree: &Tree) {
+    if let Some(values) = source.pointer_mut("/helm/values")
+        && let Some(text) = values.as_str()
+    {
+        *values = parse_settings(text);
+    }
+    let names = source
+        .pointer_mut("/helm/valueFiles")
+        .and_then(Value::as_array_mut);
+    for name in names.into_iter().flatten() {
+        let path = name
+            .as_str()
+            .and_then(|name| name.strip_prefix('$')?.split_once('/'));
+        if let Some(file) = path.and_then(|(_, path)| file_at(tree, path))
+            && let Ok(text) = tree.text(&file)
+        {
+            *name = json!({"values": parse_settings(&text)});
+            files.push(file);
+        }
+    }
+}
+
+/// `folder` is that of the chart, if the repository has it.
+fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Option<Release> {
     let mut none = Value::Null;
     let helm = source.get_mut("helm").unwrap_or(&mut none);
+    // Their files would change the output unnoticed.
+    helm["fileParameters"].is_null().then_some(())?;
     let mut value_files = Vec::new();
     for name in list(&take(helm, "valueFiles")).filter_map(Value::as_str) {
+        if name.contains(['*', '?', '[', ':']) || name.rfind('$').is_some_and(|at| at > 0) {
+            return None;
+        }
         let file = match name.split_once('/') {
-            Some((start, path)) if start.is_empty() || start.starts_with('$') => {
-                file_at(tree, path)
-            }
-            _ => chart.join(name).canonicalize().ok(),
+            Some((start, path)) if start.starts_with('$') => file_at(tree, path),
+            Some(("", path)) => folder.map(|_| file_at(tree, path))?,
+            _ => folder?.join(name).canonicalize().ok(),
         };
         if file.is_none() && helm["ignoreMissingValueFiles"] != true {
             return None;
@@ -230,31 +499,34 @@ fn argo_release(chart: &Path, source: &mut Value, tree: &Tree) -> Option<Release
         format!("--{flag}={}={value}", text(&parameter["name"]))
     });
     let values = [take(helm, "valuesObject"), take(helm, "values")];
+    let values = values.iter().find(|values| !values.is_null());
     Some(Release {
-        chart: chart.to_owned(),
+        chart: folder.map(Path::to_owned).unwrap_or_default(),
         name: text(&take(helm, "releaseName")),
-        namespace: String::new(),
         value_files,
-        values: values.iter().find(|values| !values.is_null()).map(plain),
+        values: values.map(plain).into_iter().collect(),
         parameters: parameters.collect(),
+        ..Release::default()
     })
 }
 
-/// Returns `None` if patterns select the files.
+/// Returns `None` if the folder has files but no manifest, so that a plugin must read it.
 fn argo_files(folder: &Path, directory: &Value, tree: &Tree) -> Option<Vec<PathBuf>> {
-    if !directory["include"].is_null() || !directory["exclude"].is_null() {
-        return None;
-    }
-    let is_applied = |file: &PathBuf| {
-        tree.is_manifest(file) && (directory["recurse"] == true || file.parent() == Some(folder))
-    };
-    Some(
-        tree.files_below(folder)
-            .ok()?
-            .into_iter()
-            .filter(is_applied)
-            .collect(),
-    )
+    let [include, exclude] = ["include", "exclude"].map(|field| text(&directory[field]));
+    let include = patterns::alternatives(if include.is_empty() { "*" } else { &include })?;
+    let exclude = patterns::alternatives(&exclude)?;
+    let mut files = tree.files_below(folder).ok()?;
+    files.retain(|file| {
+        let name = file.strip_prefix(folder).unwrap_or(file).to_string_lossy();
+        let has = |all: &[&str]| all.iter().any(|pattern| patterns::matches(pattern, &name));
+        (directory["recurse"] == true || file.parent() == Some(folder))
+            && has(&include)
+            && !has(&exclude)
+            && !super::tree::is_documentation(file)
+    });
+    let count = files.len();
+    files.retain(|file| tree.is_manifest(file));
+    (count == 0 || !files.is_empty()).then(|| files.into_iter().collect())
 }
 
 fn copied(options: &mut Value) -> Map<String, Value> {

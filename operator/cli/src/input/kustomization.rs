@@ -3,13 +3,15 @@
 //! Kustomize itself keeps files inside the folder of their Kustomization. It does not restrict
 //! folders and URLs, so this module checks these.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use serde_json::{Map, Value, json};
 
-use super::stage::Stage;
+use super::chart::Release;
+use super::remote::Chart;
+use super::stage::{Omitted, Stage};
 use super::tree::{Tree, normalized};
 use crate::objects::{list, text};
 
@@ -26,6 +28,17 @@ const PLAIN: [&str; 25] = [
 #[rustfmt::skip] // a list
 const DATA: [&str; 7] = [
     "metadata", "annotations", "commonAnnotations", "commonLabels", "labels", "literals", "sourceValue",
+];
+/// The fields that change only pods, or add only ConfigMaps and Secrets.
+#[rustfmt::skip] // a list
+const WITHOUT_ROUTING: [&str; 6] = [
+    "images", "imagetags", "replicas", "configmapgenerator", "secretgenerator", "generatoroptions",
+];
+/// The settings of a chart that the plan applies, or that change no route.
+#[rustfmt::skip] // a list
+const CHART_FIELDS: [&str; 13] = [
+    "apiVersion", "kind", "metadata", "name", "repo", "version", "releaseName", "namespace",
+    "valuesFile", "valuesInline", "additionalValuesFiles", "includeCRDs", "skipTests",
 ];
 /// The subfolder for files that a Kustomization takes from other folders.
 const BORROWED: &str = ".borrowed";
@@ -47,10 +60,28 @@ pub(super) struct Inputs<'a> {
     pub(super) folders: BTreeSet<PathBuf>,
     /// Whether the output can differ from the manifests among the inputs.
     pub(super) transforms: bool,
-    /// Whether a value of one object can go into another one.
-    copies_values: bool,
+    /// Whether remote charts are looked up.
+    has_charts: bool,
+    /// The charts whose output a Kustomization expects at a place.
+    releases: BTreeMap<PathBuf, Release>,
+    /// The Kustomization that is being read.
+    current: Level,
+    levels: BTreeMap<PathBuf, Level>,
+    /// For each Kustomization, those that can change its output: its users and its components.
+    above: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
     waiting: Vec<PathBuf>,
     tree: &'a Tree,
+}
+
+/// One Kustomization.
+#[derive(Default)]
+struct Level {
+    /// Its omitted parts, and its settings that can change such parts.
+    omitted: Omitted,
+    /// Whether a value of one object can go into another one.
+    copies_values: bool,
+    /// The files that take the place of its charts and generators.
+    resources: Vec<String>,
 }
 
 pub(super) fn file_in(folder: &Path) -> Option<PathBuf> {
@@ -72,28 +103,82 @@ impl Build {
     }
 
     pub(super) fn inputs<'a>(&self, tree: &'a Tree) -> Inputs<'a> {
-        let mut inputs = Inputs {
-            stage: Stage::default(),
-            folders: [self.folder.clone()].into(),
-            transforms: false,
-            copies_values: false,
-            waiting: Vec::new(),
-            tree,
-        };
-        let result = inputs.add(self);
-        inputs.stage.refuse_on(result);
-        while let Some(folder) = inputs.waiting.pop() {
-            let result = inputs.add(&Self::of(&folder));
-            inputs.stage.refuse_on(result);
-        }
-        if inputs.copies_values {
-            inputs.stage.omitted.files = inputs.stage.inputs.clone();
-        }
+        let mut inputs = Inputs::new(tree);
+        inputs.add_all(self);
         inputs
+    }
+
+    /// The files for a run, with the remote charts that the user provides.
+    pub(super) fn stage(&self, tree: &Tree) -> (Stage, BTreeMap<PathBuf, Release>) {
+        let mut inputs = Inputs {
+            has_charts: true,
+            ..Inputs::new(tree)
+        };
+        inputs.add_all(self);
+        let levels = inputs.levels.iter();
+        let lacking = levels.filter(|(_, level)| !level.omitted.names.is_empty());
+        inputs.stage.omitted = lacking
+            .map(|(folder, _)| (folder.clone(), inputs.omitted_in(folder)))
+            .collect();
+        (inputs.stage, inputs.releases)
     }
 }
 
-impl Inputs<'_> {
+impl<'a> Inputs<'a> {
+    fn new(tree: &'a Tree) -> Self {
+        Self {
+            stage: Stage::default(),
+            folders: BTreeSet::new(),
+            transforms: false,
+            has_charts: false,
+            releases: BTreeMap::new(),
+            current: Level::default(),
+            levels: BTreeMap::new(),
+            above: BTreeMap::new(),
+            waiting: Vec::new(),
+            tree,
+        }
+    }
+
+    fn add_all(&mut self, build: &Build) {
+        self.folders.insert(build.folder.clone());
+        self.add_level(build);
+        while let Some(folder) = self.waiting.pop() {
+            self.add_level(&Build::of(&folder));
+        }
+    }
+
+    fn add_level(&mut self, build: &Build) {
+        let result = self.add(build);
+        self.stage.refuse_on(result);
+        let level = std::mem::take(&mut self.current);
+        self.levels.insert(build.folder.clone(), level);
+    }
+
+    /// The omitted parts of a Kustomization, with the settings of all that can change them.
+    fn omitted_in(&self, folder: &Path) -> Omitted {
+        let mut all = Omitted {
+            names: self.levels[folder].omitted.names.clone(),
+            ..Omitted::default()
+        };
+        let (mut waiting, mut seen) = (vec![folder], BTreeSet::from([folder]));
+        while let Some(folder) = waiting.pop() {
+            let level = &self.levels[folder];
+            all.settings.extend(level.omitted.settings.iter().cloned());
+            all.files.extend(level.omitted.files.iter().cloned());
+            if level.copies_values {
+                all.files.extend(self.stage.inputs.iter().cloned());
+            }
+            let above = self.above.get(folder).into_iter().flatten();
+            waiting.extend(
+                above
+                    .map(PathBuf::as_path)
+                    .filter(|above| seen.insert(*above)),
+            );
+        }
+        all
+    }
+
     fn add(&mut self, build: &Build) -> anyhow::Result<()> {
         let mut checked = Map::new();
         for (name, value) in self.fields(build)? {
@@ -105,12 +190,13 @@ impl Inputs<'_> {
                     .map(|value| (name, value)),
             );
         }
-        // Kustomize refuses a Kustomization without fields.
-        if !checked
+        // Kustomize refuses a Kustomization without fields, so the list is always there.
+        let name = checked
             .keys()
-            .any(|name| name.eq_ignore_ascii_case("resources"))
-        {
-            checked.insert("resources".into(), json!([]));
+            .find(|name| name.eq_ignore_ascii_case("resources"));
+        let name = name.cloned().unwrap_or_else(|| "resources".into());
+        if let Value::Array(resources) = checked.entry(name).or_insert(json!([])) {
+            resources.extend(self.current.resources.drain(..).map(Value::from));
         }
         let place = build.folder.join(NAMES[0]);
         self.stage.add_settings(place, checked.into());
@@ -146,17 +232,30 @@ impl Inputs<'_> {
         let field = name.to_ascii_lowercase();
         if !["apiversion", "kind", "metadata", "resources"].contains(&&*field) {
             self.transforms = true;
-            self.stage.omitted.settings.push(json!([name, value]));
+            if field != "helmcharts" && !WITHOUT_ROUTING.contains(&&*field) {
+                self.current.omitted.settings.push(json!({name: value}));
+            }
         }
-        self.copies_values |= ["replacements", "vars", "transformers"].contains(&&*field);
+        self.current.copies_values |= ["replacements", "vars", "transformers"].contains(&&*field);
         let add_item = match &*field {
             "resources" | "bases" => Self::add_resource,
             "components" => Self::add_component,
             "generators" => Self::add_generators,
             "transformers" | "validators" => Self::add_transformers,
-            "helmcharts" | "helmglobals" | "helmchartinflationgenerator" => {
-                self.omit_charts(folder, &value);
+            "helmcharts" | "helmchartinflationgenerator" => {
+                ensure!(value.is_array() || value.is_null(), "{name} must be a list");
+                list(&value).for_each(|chart| self.add_chart(folder, chart));
                 return Ok(None);
+            }
+            "helmglobals" => {
+                self.current.omitted.names.insert("helmGlobals".into());
+                return Ok(None);
+            }
+            _ if WITHOUT_ROUTING.contains(&&*field) => {
+                let files = self.current.omitted.files.clone();
+                self.add_named_files(folder, name, &mut value)?;
+                self.current.omitted.files = files;
+                return Ok(Some(value));
             }
             _ if PLAIN.iter().any(|plain| plain.eq_ignore_ascii_case(name)) => {
                 self.add_named_files(folder, name, &mut value)?;
@@ -177,8 +276,8 @@ impl Inputs<'_> {
         let path = normalized(&folder.join(item));
         if is_remote(item) && !path.exists() {
             self.transforms = true;
-            self.stage.omitted.names.insert(item.to_owned());
-            self.stage.omitted.settings.push(item.into());
+            self.current.omitted.names.insert(item.to_owned());
+            self.current.omitted.settings.push(item.into());
             Ok(Vec::new())
         } else if path.is_file() {
             Ok(vec![self.add_file(folder, &path)?])
@@ -190,7 +289,13 @@ impl Inputs<'_> {
     /// A component changes the other objects, so it cannot be omitted.
     fn add_component(&mut self, folder: &Path, item: &str) -> anyhow::Result<Vec<String>> {
         ensure!(!is_remote(item), "the plan does not download {item}");
-        self.add_folder(folder, item)
+        let items = self.add_folder(folder, item)?;
+        let component = normalized(&folder.join(item)).canonicalize()?;
+        self.above
+            .entry(folder.to_owned())
+            .or_default()
+            .insert(component);
+        Ok(items)
     }
 
     fn add_folder(&mut self, folder: &Path, item: &str) -> anyhow::Result<Vec<String>> {
@@ -207,9 +312,14 @@ impl Inputs<'_> {
             "{} has no Kustomization",
             self.tree.shown(&path)
         );
-        if self.folders.insert(path.clone()) {
+        self.folders.insert(path.clone());
+        if !self.levels.contains_key(&path) && !self.waiting.contains(&path) && path != folder {
             self.waiting.push(path.clone());
         }
+        self.above
+            .entry(path.clone())
+            .or_default()
+            .insert(folder.to_owned());
         Ok(vec![relative(folder, &path)])
     }
 
@@ -219,9 +329,17 @@ impl Inputs<'_> {
         for plugin in self.plugins(folder, item)? {
             if is_built_in(&plugin) {
                 files.push(self.add_plugin(folder, plugin)?);
+            } else if plugin["kind"] == "HelmChartInflationGenerator" {
+                self.add_chart(folder, &plugin);
+            } else if let Some(encrypted) = self.encrypted_files(folder, &plugin) {
+                for file in encrypted {
+                    let name = self.add_file(folder, &file)?;
+                    self.current.resources.push(name);
+                }
             } else {
+                self.current.omitted.settings.push(plugin.clone());
                 let name = format!("the generator {}", text(&plugin["kind"]));
-                self.stage.omitted.names.insert(name);
+                self.current.omitted.names.insert(name);
                 self.add_omitted_files(folder, &plugin);
             }
         }
@@ -229,8 +347,13 @@ impl Inputs<'_> {
     }
 
     fn add_transformers(&mut self, folder: &Path, item: &str) -> anyhow::Result<Vec<String>> {
-        let plugins = self.plugins(folder, item)?.into_iter();
+        let plugins = self.plugins(folder, item)?;
+        self.current
+            .omitted
+            .settings
+            .extend(plugins.iter().cloned());
         plugins
+            .into_iter()
             .map(|plugin| self.add_plugin(folder, plugin))
             .collect()
     }
@@ -240,7 +363,6 @@ impl Inputs<'_> {
         let path = normalized(&folder.join(item));
         let content = if path.is_file() {
             self.stage.depend_on(&path, self.tree)?;
-            self.stage.omitted.files.insert(path.clone());
             self.tree.text(&path)?
         } else {
             ensure!(
@@ -271,21 +393,100 @@ impl Inputs<'_> {
         Ok(name)
     }
 
-    /// With `--enable-helm`, a Kustomization could make Helm load plugins from the repository.
-    fn omit_charts(&mut self, folder: &Path, charts: &Value) {
-        for name in list(charts).map(|chart| text(&chart["name"])) {
-            let local = folder.join("charts").join(&name).canonicalize();
-            if let Ok(local) = local
-                && self.tree.contains(&local)
-            {
-                let files = self.tree.files_below(&local).unwrap_or_default();
-                self.stage.inputs.extend(files.iter().cloned());
-                self.stage.omitted.files.extend(files);
-                self.folders.insert(local);
-            }
+    /// The files of KSOPS, if it only decrypts the values of Secrets. The plan can do without those.
+    fn encrypted_files(&self, folder: &Path, plugin: &Value) -> Option<Vec<PathBuf>> {
+        let mut fields = plugin.as_object()?.keys();
+        let is_plain =
+            fields.all(|name| ["apiVersion", "kind", "metadata", "files"].contains(&&**name));
+        (plugin["kind"] == "ksops" && is_plain).then_some(())?;
+        let files = list(&plugin["files"]).map(|name| {
+            let file = normalized(&folder.join(name.as_str()?));
+            let text = self.tree.text(&file).ok()?;
+            let documents = operator_objects::manifest::parse(&text);
+            let is_secret = |document: &Result<operator_objects::Document, _>| {
+                document.as_ref().is_ok_and(|document| {
+                    document.kind == "Secret" && !document.object["sops"].is_null()
+                })
+            };
+            // These annotations ask Kustomize to merge or to rename the Secret.
+            let is_final = !text.contains("kustomize.config.k8s.io/");
+            (is_final && !documents.is_empty() && documents.iter().all(is_secret)).then_some(file)
+        });
+        files.collect()
+    }
+
+    /// With `--enable-helm`, a Kustomization could make Helm load plugins from the repository. So
+    /// the plan runs Helm itself, or leaves the chart out.
+    fn add_chart(&mut self, folder: &Path, settings: &Value) {
+        if let Some(release) = self.release(folder, settings) {
+            let name = format!("./{BORROWED}/chart-{}.yaml", self.releases.len());
+            self.releases
+                .insert(normalized(&folder.join(&name)), release);
+            self.current.resources.push(name);
+            return;
         }
-        self.stage.omitted.names.insert("helmCharts".into());
-        self.add_omitted_files(folder, charts);
+        let name = text(&settings["name"]);
+        let local = folder.join("charts").join(&name).canonicalize();
+        if let Ok(local) = local
+            && self.tree.contains(&local)
+        {
+            let files = self.tree.files_below(&local).unwrap_or_default();
+            self.stage.inputs.extend(files.iter().cloned());
+            self.current.omitted.files.extend(files);
+            self.folders.insert(local);
+        }
+        self.current
+            .omitted
+            .names
+            .insert(format!("the chart {name}"));
+        self.current.omitted.settings.push(settings.clone());
+        self.add_omitted_files(folder, settings);
+    }
+
+    fn release(&mut self, folder: &Path, settings: &Value) -> Option<Release> {
+        self.has_charts.then_some(())?;
+        let chart = Chart {
+            repository: text(&settings["repo"]),
+            name: text(&settings["name"]),
+            version: text(&settings["version"]),
+        };
+        let mut read = |name: &Value| {
+            let file = normalized(&folder.join(name.as_str()?));
+            self.stage.depend_on(&file, self.tree).ok()?;
+            self.tree.text(&file).ok()
+        };
+        let mut values: Vec<_> = settings
+            .get("valuesFile")
+            .map(&mut read)
+            .into_iter()
+            .collect();
+        values.extend(
+            settings
+                .get("valuesInline")
+                .map(|inline| Some(inline.to_string())),
+        );
+        values.extend(list(&settings["additionalValuesFiles"]).map(read));
+        let values: Option<Vec<String>> = values.into_iter().collect();
+        let is_complete = values.is_some()
+            && !folder.join("charts").exists()
+            && settings
+                .as_object()?
+                .keys()
+                .all(|name| CHART_FIELDS.contains(&&**name));
+        let user = format!("{} in {}", chart.name, self.tree.name(folder));
+        let archive = self
+            .tree
+            .charts
+            .archive(&user, is_complete.then_some(&chart))?;
+        Some(Release {
+            name: settings["releaseName"]
+                .as_str()
+                .unwrap_or("release-name")
+                .into(),
+            namespace: settings["namespace"].as_str().unwrap_or("default").into(),
+            values: values?,
+            ..Release::of_archive(&chart, archive)
+        })
     }
 
     /// Records each file that a text in the settings of an omitted part names.
@@ -293,7 +494,7 @@ impl Inputs<'_> {
         if let Some(name) = settings.as_str() {
             let file = normalized(&folder.join(name));
             if file.is_file() && self.stage.depend_on(&file, self.tree).is_ok() {
-                self.stage.omitted.files.insert(file);
+                self.current.omitted.files.insert(file);
             }
         }
         let fields = settings.as_object().into_iter().flat_map(Map::values);
@@ -330,7 +531,7 @@ impl Inputs<'_> {
                 let path = normalized(&folder.join(&name));
                 if path.is_file() {
                     let staged = self.add_file(folder, &path)?;
-                    self.stage.omitted.files.insert(path);
+                    self.current.omitted.files.insert(path);
                     // Any other text may be a name that only happens to be that of a file.
                     if name.contains("..") {
                         text.replace_range(start.., &staged);

@@ -1,27 +1,21 @@
 //! Runs the user's Kustomize and Helm.
 
-use std::collections::{BTreeSet, HashMap};
-use std::io::{self, Seek};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::process::Command;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use api::Kind;
 use serde_json::{Value, json};
 
 use super::chart::Release;
 use super::kustomization::Build;
-use super::stage::{Stage, below};
-use super::tree::Tree;
+use super::process::output_of;
+use super::stage::{Omitted, Stage, below};
+use super::tree::{Tree, parse_settings};
 
-/// The time for one run.
-const RUN_TIME_MAX: Duration = Duration::from_secs(120);
 const MESSAGE_BYTES_MAX: usize = 600;
-/// The only variables that a program gets. Others can have tokens, and old versions of Kustomize
-/// copy variables into ConfigMaps.
-const VARIABLES: [&str; 2] = ["PATH", "HOME"];
 
 /// One run of a renderer.
 pub(super) enum Job {
@@ -35,9 +29,16 @@ pub(super) struct Output {
     pub(super) inputs: BTreeSet<PathBuf>,
     /// Equal for equal settings and inputs.
     pub(super) digest: blake3::Hash,
-    /// The names of the parts that `text` lacks, and all text that can change them.
-    pub(super) omitted: Option<(String, String)>,
+    pub(super) omitted: Vec<Lacking>,
     pub(super) text: Result<String, String>,
+}
+
+/// The parts of one folder that an [`Output`] lacks.
+pub(super) struct Lacking {
+    pub(super) folder: PathBuf,
+    pub(super) names: String,
+    /// All that can change them.
+    pub(super) settings: Value,
 }
 
 /// Remembers the outputs, because most jobs are equal on both sides. That also keeps the random
@@ -47,15 +48,23 @@ pub(super) struct Programs(HashMap<blake3::Hash, Result<String, String>>);
 
 impl Programs {
     pub(super) fn run(&mut self, job: &Job, tree: &Tree) -> Output {
-        let (stage, settings) = match job {
+        let ((stage, releases), settings) = match job {
             Job::Kustomize(build) => {
                 let settings = json!([tree.name(&build.folder), build.fields]);
-                (build.inputs(tree).stage, settings)
+                (build.stage(tree), settings)
             }
-            Job::Helm(release) => (release.stage(tree), release.settings(tree)),
+            Job::Helm(release) => (
+                (release.stage(tree), BTreeMap::new()),
+                release.settings(tree),
+            ),
         };
+        let archives: Vec<&PathBuf> = stage.archives.values().collect();
+        let charts: Value = releases
+            .values()
+            .map(|release| release.settings(tree))
+            .collect();
         let digest = digest_of(
-            &json!([settings, stage.refusal.is_some()]),
+            &json!([settings, stage.refusal.is_some(), archives, charts]),
             &stage.inputs,
             tree,
         );
@@ -66,7 +75,7 @@ impl Programs {
                 .path()
                 .canonicalize()
                 .map_err(|error| error.to_string())?;
-            job.run(&stage, &scratch).map_err(|error| {
+            job.run(&stage, &releases, &scratch, tree).map_err(|error| {
                 let mut message = format!("{error:#}").replace(&*scratch.to_string_lossy(), "");
                 if let Some(root) = &tree.root {
                     message = message.replace(&format!("{}/", root.display()), "");
@@ -74,27 +83,55 @@ impl Programs {
                 operator_objects::abridge(&message, MESSAGE_BYTES_MAX).into_owned()
             })
         });
-        let omitted = stage.omitted;
-        let names: Vec<String> = omitted.names.into_iter().collect();
+        let omitted = stage.omitted.into_iter();
         Output {
             text: text.clone(),
             inputs: stage.inputs,
             digest,
-            omitted: (!names.is_empty()).then(|| {
-                let mut settings = Value::from(omitted.settings).to_string();
-                for file in &omitted.files {
-                    let text = tree.text(file).unwrap_or_default();
-                    settings += &format!("\n{}\n{text}", tree.name(file));
-                }
-                (names.join(", "), settings.replace('\r', ""))
-            }),
+            omitted: omitted
+                .map(|(folder, parts)| Lacking::of(folder, parts, tree))
+                .collect(),
+        }
+    }
+}
+
+impl Lacking {
+    fn of(folder: PathBuf, parts: Omitted, tree: &Tree) -> Self {
+        let files = parts.files.iter().map(|file| {
+            let content = match tree.text(file) {
+                Ok(text) => parse_settings(&text),
+                Err(_) => digest_of(&Value::Null, &[file.clone()].into(), tree)
+                    .to_string()
+                    .into(),
+            };
+            json!({"name": tree.name(file), "content": content})
+        });
+        let names: Vec<String> = parts.names.into_iter().collect();
+        Self {
+            folder,
+            names: names.join(", "),
+            settings: json!({"settings": parts.settings, "files": files.collect::<Value>()}),
         }
     }
 }
 
 impl Job {
-    fn run(&self, stage: &Stage, scratch: &Path) -> anyhow::Result<String> {
+    /// The output of each of `releases` goes to its place in the stage.
+    fn run(
+        &self,
+        stage: &Stage,
+        releases: &BTreeMap<PathBuf, Release>,
+        scratch: &Path,
+        tree: &Tree,
+    ) -> anyhow::Result<String> {
         stage.write(scratch)?;
+        for (place, release) in releases {
+            let own = tempfile::tempdir()?;
+            release.stage(tree).write(own.path())?;
+            let file = below(scratch, place);
+            fs::create_dir_all(file.parent().unwrap_or(scratch))?;
+            fs::write(file, helm(release, own.path())?)?;
+        }
         match self {
             Self::Kustomize(build) => kustomize(&below(scratch, &build.folder), scratch),
             Self::Helm(release) => helm(release, scratch),
@@ -153,47 +190,4 @@ fn helm(release: &Release, scratch: &Path) -> anyhow::Result<String> {
         .arg(&release.name);
     command.arg(below(scratch, &release.chart));
     output_of(&mut command, scratch)?.context("the PATH has no helm; install it")
-}
-
-/// Returns `None` if the program is not installed.
-fn output_of(command: &mut Command, scratch: &Path) -> anyhow::Result<Option<String>> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    // Files cannot fill up as pipes do.
-    let [mut output, mut errors] = [tempfile::tempfile()?, tempfile::tempfile()?];
-    let variables = VARIABLES.map(|name| Some((name, std::env::var_os(name)?)));
-    command
-        .current_dir(scratch)
-        .env_clear()
-        .envs(variables.into_iter().flatten())
-        .stdin(Stdio::null())
-        .stdout(output.try_clone()?)
-        .stderr(errors.try_clone()?);
-    let mut child = match command.spawn() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        child => child.with_context(|| format!("run {program}"))?,
-    };
-    let deadline = Instant::now() + RUN_TIME_MAX;
-    let status = loop {
-        if let Some(status) = child.try_wait()? {
-            break status;
-        }
-        if Instant::now() > deadline {
-            child.kill()?;
-            child.wait()?;
-            bail!(
-                "{program} has not finished within {} s",
-                RUN_TIME_MAX.as_secs()
-            );
-        }
-        thread::sleep(Duration::from_millis(2));
-    };
-    output.rewind()?;
-    errors.rewind()?;
-    let errors = api_yaml::read(errors)?;
-    let errors: Vec<&str> = errors
-        .lines()
-        .filter(|line| !line.starts_with("# Warning"))
-        .collect();
-    ensure!(status.success(), "{program}: {}", errors.join(" ").trim());
-    Ok(Some(api_yaml::read(output)?))
 }

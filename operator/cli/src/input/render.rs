@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use api::Kind;
 use operator_objects::Document;
 use serde_json::Value;
 
+use super::application_sets::generate;
 use super::chart::Release;
-use super::deployers::{Content, Part, deployment};
+use super::deployers::{Content, Part, Surroundings, deployment, is_source};
 use super::kustomization::{self, Build};
 use super::programs::{Job, Output, Programs};
 use super::tree::{File, Role, Tree, folders_with, is_documentation, is_in};
@@ -30,17 +30,19 @@ struct Source {
     files: Vec<File>,
     /// The files whose effect `files` show.
     consumed: BTreeSet<PathBuf>,
+    /// The files that configure its deployers.
+    settings: BTreeSet<PathBuf>,
     followed: Vec<Followed>,
     unread: Vec<Unread>,
-    omitted: Option<(String, String)>,
+    omitted: Vec<(String, String)>,
     failure: Option<String>,
 }
 
 struct Renderer<'a> {
     tree: &'a Tree,
     programs: &'a mut Programs,
-    /// The ConfigMaps in the repository, as written.
-    config_maps: Vec<Document>,
+    /// The ConfigMaps and the sources of Flux in the repository, as written.
+    written: Vec<Document>,
     count: usize,
 }
 
@@ -56,7 +58,7 @@ pub(super) fn read(
     let mut renderer = Renderer {
         tree,
         programs,
-        config_maps: Vec::new(),
+        written: Vec::new(),
         count: 0,
     };
     let mut trees = Vec::new();
@@ -86,17 +88,22 @@ pub(super) fn read(
         .flat_map(|source| &source.consumed)
         .map(|path| tree.name(path))
         .collect();
+    let settings = trees.iter().flatten().flat_map(|source| &source.settings);
+    let settings: BTreeSet<String> = settings.map(|path| tree.name(path)).collect();
 
     let (mut input, mut consumed) = (Input::default(), BTreeSet::new());
     for sources in trees {
         for (position, mut source) in sources.into_iter().enumerate() {
             if position == 0 && source.failure.is_none() {
                 // Such as the values of an Application.
-                source
-                    .files
-                    .retain(|file| !by_programs.contains(&file.name));
+                source.files.retain(|file| {
+                    let has_objects = file.objects().any(|object| !object.name.is_empty());
+                    !by_programs.contains(&file.name)
+                        && (has_objects || !settings.contains(&file.name))
+                });
             }
             consumed.extend(source.consumed);
+            consumed.extend(source.settings);
             input.followed.extend(source.followed);
             input.unread.extend(source.unread);
             input.omitted.extend(source.omitted);
@@ -164,16 +171,23 @@ impl Renderer<'_> {
         // A pipe can be read only once.
         for path in manifests.clone().filter(|path| path.is_file()) {
             for document in tree.read(path)?.documents.into_iter().flatten() {
-                let parts = deployment(&document, tree)
-                    .into_iter()
+                let around = Surroundings {
+                    tree,
+                    rendered: None,
+                    written: &[],
+                };
+                let generated = generate(&document, tree).map(|set| set.applications);
+                let deployers = generated.iter().flatten().chain([&document]);
+                let parts = deployers
+                    .filter_map(|deployer| deployment(deployer, around))
                     .flat_map(|all| all.parts);
                 deployed.extend(
                     parts
                         .map(|part| part.folder)
                         .filter(|folder| !path.starts_with(folder)),
                 );
-                if Kind::ConfigMap.is(&document.group, &document.kind) {
-                    self.config_maps.push(document);
+                if is_source(&document) {
+                    self.written.push(document);
                 }
             }
         }
@@ -235,6 +249,7 @@ impl Renderer<'_> {
         let origin = self.tree.name(&root.folder);
         let (mut sources, mut seen) = (Vec::<Source>::new(), BTreeSet::new());
         let mut waiting = VecDeque::from([(origin.clone(), root)]);
+        let mut rendered = Vec::new();
         while let Some((name, part)) = waiting.pop_front() {
             self.count += 1;
             ensure!(
@@ -242,36 +257,21 @@ impl Renderer<'_> {
                 "the input has more than {SOURCES_MAX} folders to render; pass fewer with -f"
             );
             let mut source = self.render(name, part, &sources)?;
-            for file in &mut source.files {
-                file.documents.retain(|document| {
-                    let Ok(document) = document else { return true };
-                    let Some(found) = deployment(document, self.tree) else {
-                        return true;
-                    };
-                    // The object of `flux bootstrap` applies the folder that it is in.
-                    if found
-                        .parts
-                        .iter()
-                        .any(|part| source.folder.starts_with(&part.folder) && sources.is_empty())
-                    {
-                        return true;
-                    }
-                    for part in found.parts {
-                        let name = format!(
-                            "{} for {} from {origin}",
-                            self.tree.name(&part.folder),
-                            document.key()
-                        );
-                        if seen.insert(name.clone()) {
-                            waiting.push_back((name, part));
-                        }
-                    }
-                    source.followed.push(Followed {
-                        document: document.clone(),
-                        rest: found.rest,
-                    });
-                    false
-                });
+            let objects = source.files.iter().flat_map(File::objects);
+            rendered.extend(objects.filter(|object| is_source(object)).cloned());
+            let around = Surroundings {
+                tree: self.tree,
+                rendered: Some(&rendered),
+                written: &self.written,
+            };
+            source.generate_applications(self.tree);
+            // The object of `flux bootstrap` applies the folder that it is in.
+            let own = sources.is_empty().then(|| source.folder.clone());
+            for (name, part) in source.follow(own.as_deref(), around) {
+                let name = format!("{name} from {origin}");
+                if seen.insert(name.clone()) {
+                    waiting.push_back((name, part));
+                }
             }
             sources.push(source);
         }
@@ -300,7 +300,7 @@ impl Renderer<'_> {
                     .iter()
                     .flat_map(|source| &source.files)
                     .flat_map(File::objects);
-                let values = variables::Values::of(&part.variables, rendered, &self.config_maps);
+                let values = variables::Values::of(&part.variables, rendered, &self.written);
                 source.add_output(job, output, &values, tree);
             }
         }
@@ -318,6 +318,84 @@ impl Renderer<'_> {
 }
 
 impl Source {
+    /// Replaces ApplicationSets by their Applications.
+    fn generate_applications(&mut self, tree: &Tree) {
+        for file in self
+            .files
+            .iter_mut()
+            .filter(|file| file.role == Role::Applied)
+        {
+            for document in std::mem::take(&mut file.documents) {
+                let set = document
+                    .as_ref()
+                    .ok()
+                    .and_then(|set| Some((set, generate(set, tree)?)));
+                let Some((set, generated)) = set else {
+                    file.documents.push(document);
+                    continue;
+                };
+                let applications = generated.applications.into_iter();
+                let line = set.line;
+                file.documents.extend(applications.map(|application| {
+                    Ok(Document {
+                        line,
+                        ..application
+                    })
+                }));
+                self.settings.extend(generated.files);
+                self.followed.push(Followed {
+                    document: set.clone(),
+                    rest: generated.rest,
+                    source: None,
+                });
+            }
+        }
+    }
+
+    /// Returns the parts that its deployers apply, each with a name, unless they contain `own`. A
+    /// deployer stays among the objects only with the sources that are not rendered.
+    fn follow(&mut self, own: Option<&Path>, around: Surroundings<'_>) -> Vec<(String, Part)> {
+        let mut parts = Vec::new();
+        for file in &mut self.files {
+            file.documents.retain_mut(|document| {
+                let Ok(document) = document else { return true };
+                let Some(found) = deployment(document, around) else {
+                    return true;
+                };
+                let is_own = |part: &Part| own.is_some_and(|own| own.starts_with(&part.folder));
+                if found.parts.iter().any(is_own) {
+                    return true;
+                }
+                self.settings.extend(found.files);
+                if !found.parts.is_empty() {
+                    self.followed.push(Followed {
+                        document: document.clone(),
+                        rest: found.rest,
+                        source: found.source,
+                    });
+                }
+                // An Application can have one chart several times.
+                let mut counts = BTreeMap::<PathBuf, usize>::new();
+                for part in found.parts {
+                    let count = counts.entry(part.folder.clone()).or_default();
+                    *count += 1;
+                    let number = if *count > 1 {
+                        format!(" ({count})")
+                    } else {
+                        String::new()
+                    };
+                    let folder = around.tree.name(&part.folder);
+                    parts.push((format!("{folder}{number} for {}", document.key()), part));
+                }
+                found
+                    .unrendered
+                    .map(|spec| document.object["spec"] = spec)
+                    .is_some()
+            });
+        }
+        parts
+    }
+
     fn add_output(&mut self, job: &Job, output: Output, values: &variables::Values, tree: &Tree) {
         let shown = tree.shown(&self.folder);
         self.consumed = output.inputs;
@@ -330,26 +408,26 @@ impl Source {
                 self.files
                     .iter_mut()
                     .for_each(|file| file.role = Role::Unrendered);
-                self.unread.push(Unread {
-                    name: self.name.clone(),
+                let reason = format!("it cannot be rendered: {error}");
+                self.unread.push(Unread::manifests(
+                    self.name.clone(),
                     shown,
-                    reason: format!("it cannot be rendered: {error}"),
-                    file: None,
-                    context: Some(output.digest),
-                });
+                    reason,
+                    output.digest,
+                ));
                 self.failure = Some(error);
                 return;
             }
         };
-        if let Some((names, settings)) = output.omitted {
+        for lacking in output.omitted {
+            let (shown, text) = (tree.shown(&lacking.folder), lacking.settings.to_string());
+            let name = format!("{}/ in {}", self.name, tree.name(&lacking.folder));
+            let reason = format!("the plan renders it without {}", lacking.names);
             self.unread.push(Unread {
-                name: self.name.clone(),
-                shown: shown.clone(),
-                reason: format!("the plan renders it without {names}"),
-                file: None,
-                context: Some(blake3::hash(settings.as_bytes())),
+                settings: Some(lacking.settings),
+                ..Unread::manifests(name, shown.clone(), reason, blake3::hash(text.as_bytes()))
             });
-            self.omitted = Some((shown.clone(), settings));
+            self.omitted.push((shown, text));
         }
         if let Job::Helm(release) = job {
             self.leave_out_unused(release, &text, output.digest, tree);
@@ -376,7 +454,7 @@ impl Source {
             .filter_map(|line| line.strip_prefix("# Source: "))
             .map(Path::new)
             .collect();
-        let has_own_values = !release.value_files.is_empty() || release.values.is_some();
+        let has_own_values = !release.value_files.is_empty() || !release.values.is_empty();
         self.consumed.retain(|path| {
             let Ok(inner) = path.strip_prefix(&release.chart) else {
                 return true;
@@ -401,6 +479,7 @@ impl Source {
                 "it or its chart has changed, and the chart is rendered without it; pass --values"
             };
             self.unread.push(Unread {
+                is_unused: has_own_values && !tree.text(path).is_ok_and(|text| text.contains("{{")),
                 context: (!is_template && !has_own_values).then_some(digest),
                 ..Unread::file(path, tree, reason)
             });

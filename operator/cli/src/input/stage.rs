@@ -18,7 +18,10 @@ const FILES_MAX: usize = 100_000;
 pub(super) struct Stage {
     /// The files of the repository that the run depends on.
     pub(super) inputs: BTreeSet<PathBuf>,
-    pub(super) omitted: Omitted,
+    /// By the folder of their chart or Kustomization.
+    pub(super) omitted: BTreeMap<PathBuf, Omitted>,
+    /// The archive of a remote chart for each place.
+    pub(super) archives: BTreeMap<PathBuf, PathBuf>,
     /// Why the renderer must not run.
     pub(super) refusal: Option<String>,
     /// The original for each place.
@@ -28,7 +31,7 @@ pub(super) struct Stage {
 }
 
 /// The parts that need a download or another program, and all that can change their output.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(super) struct Omitted {
     pub(super) names: BTreeSet<String>,
     pub(super) settings: Vec<Value>,
@@ -80,7 +83,7 @@ impl Stage {
             fs::create_dir_all(file.parent().unwrap_or(scratch))?;
             fs::write(file, content).context("write a temporary file")
         };
-        for (place, original) in &self.copies {
+        for (place, original) in self.copies.iter().chain(&self.archives) {
             write(place, &fs::read(original)?)?;
         }
         // Last, so that no unchecked copy takes their place.

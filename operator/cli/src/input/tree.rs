@@ -4,12 +4,15 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
+use std::rc::Rc;
 
 use anyhow::{Context, bail, ensure};
 use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::{Document, ManifestError};
 use serde_json::Value;
 use tempfile::TempDir;
+
+use super::remote::Charts;
 
 /// Largest depth of subfolders.
 const DEPTH_MAX: usize = 64;
@@ -22,6 +25,8 @@ pub(super) struct Tree {
     pub(super) paths: Vec<PathBuf>,
     /// The root of their repository.
     pub(super) root: Option<PathBuf>,
+    /// Both sides share them.
+    pub(super) charts: Rc<Charts>,
     /// The folders whose files may be read.
     bounds: Vec<PathBuf>,
     reads_standard_input: bool,
@@ -87,6 +92,7 @@ impl Tree {
             reads_standard_input: named.iter().any(|path| path == Path::new("-")),
             paths,
             copy: None,
+            charts: Rc::default(),
             budget: RefCell::default(),
         })
     }
@@ -103,6 +109,7 @@ impl Tree {
             root: Some(root),
             reads_standard_input: false,
             copy: Some(copy),
+            charts: Rc::default(),
             budget: RefCell::default(),
         })
     }
@@ -290,6 +297,26 @@ impl File {
     /// The documents that identify an object.
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Document> + Clone {
         self.documents.iter().flatten()
+    }
+}
+
+/// The value of a YAML text, or a list for several documents. Any other text stays a string.
+pub(crate) fn parse_settings(text: &str) -> Value {
+    let mut budget = api_yaml::Budget::default();
+    let documents = api_yaml::split(text).map(|part| {
+        let tree = api_yaml::Tree::parse(&part, api_yaml::Scalars::Typed, &mut budget).ok()?;
+        let (value, remarks) = tree.value().ok()?;
+        let is_complete = tree.rest.is_none() && remarks.is_empty() && !value.is_string();
+        is_complete.then_some(value)
+    });
+    let Some(mut documents) = documents.collect::<Option<Vec<Value>>>() else {
+        return text.replace('\r', "").into();
+    };
+    documents.retain(|document| !document.is_null());
+    if documents.len() > 1 {
+        documents.into()
+    } else {
+        documents.pop().unwrap_or_default()
     }
 }
 

@@ -59,6 +59,8 @@ impl Values {
             }
         }
         values.add(&post_build["substitute"]);
+        // Without any variable, Flux does not apply defaults either.
+        values.is_complete &= !values.known.is_empty();
         values
     }
 
@@ -68,8 +70,20 @@ impl Values {
             .extend(all.map(|(name, value)| (name.clone(), plain(value))));
     }
 
-    /// Replaces the variables whose values are known.
+    /// Replaces the variables whose values are known, in the output of Kustomize.
     pub(super) fn substitute(&self, text: &str) -> String {
+        let documents = text.split_inclusive("\n---\n").map(|document| {
+            // A label or an annotation of the object itself.
+            if document.contains("\n    kustomize.toolkit.fluxcd.io/substitute: disabled\n") {
+                document.to_owned()
+            } else {
+                self.substitute_in(document)
+            }
+        });
+        documents.collect()
+    }
+
+    fn substitute_in(&self, text: &str) -> String {
         replace(text, &mut |name, rest| {
             let default = [":=", ":-", "=", "-"]
                 .iter()

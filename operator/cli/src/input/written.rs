@@ -57,11 +57,12 @@ fn template(file: &File) -> Option<Unread> {
                 && Unused::of(&document.group, &document.kind) == Some(Unused::Unrelated)
         })
     });
-    (!is_unrelated).then(|| Unread {
-        name: file.name.clone(),
-        shown: file.shown.clone(),
-        reason: "Kustomize or Helm decides what becomes of it; pass --render".into(),
-        file: None,
-        context: Some(blake3::hash(file.text.replace("\r\n", "\n").as_bytes())),
+    (!is_unrelated).then(|| {
+        Unread::manifests(
+            file.name.clone(),
+            file.shown.clone(),
+            "Kustomize or Helm decides what becomes of it; pass --render".into(),
+            blake3::hash(file.text.replace("\r\n", "\n").as_bytes()),
+        )
     })
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{bail, ensure};
 use api::condition::Reason;
-use api::{GatewayKey, Kind, ObjectKey, Timestamp};
-use api_admin::plan::{NotCompared, Plan};
+use api::{GatewayKey, Kind, ObjectKey, Problem, Timestamp};
+use api_admin::plan::{NotCompared, Plan, PlanProblem};
 use api_admin::{ObjectRef, Scope};
 use operator::{Exposures, add_edits};
 use operator_effects::{Change, Problems, State};
@@ -20,13 +20,16 @@ use operator_source::Manifests;
 use operator_status::status_problems;
 use operator_translate::{ServedAs, Translation};
 
-use super::ignored::{self, Ignore};
+use super::foreign::project_words;
+use super::ignored::{self, Ignore, above};
 use super::unjudged::{self, Sides};
 use super::verdict::{not_known, refused};
 use crate::check;
-use crate::input::assumed::{adopt_classes, index_of, referred_placeholders};
+use crate::input::assumed::{
+    Mistyped, adopt_classes, index_of, mistyped_services, referred_placeholders,
+};
 use crate::input::variables::StandIns;
-use crate::input::{self, Environments, File, Input, Loaded, Objects, environments};
+use crate::input::{self, Environments, File, Input, Loaded, Objects, environments, renamed};
 use crate::notes::missing_parents;
 use crate::offline::add_shared_address;
 
@@ -46,10 +49,26 @@ pub(super) fn compare(
     scope: &Scope,
 ) -> anyhow::Result<Plan> {
     let adopted = adopt_classes([&mut old, &mut new]);
+    let controllers = adopted
+        .values()
+        .flatten()
+        .filter_map(|spec| spec["controllerName"].as_str());
+    let controllers: BTreeSet<String> = controllers
+        .flat_map(project_words)
+        .map(str::to_owned)
+        .collect();
+    let renamed = renamed::align(&mut old, &new).into_iter();
+    let changes = ignored::changes([&old, &new], &controllers, ignore);
+    let ignore = &changes.ignore;
     let mut plan = Plan {
-        unknown: ignored::changes([&old, &new], ignore),
+        unknown: changes.unknown,
+        notes: changes.note.into_iter().collect(),
         ..Plan::default()
     };
+    plan.notes.extend(
+        renamed
+            .map(|[from, to]| format!("{from} is renamed to {}, and keeps its content", to.name)),
+    );
     for (class, [before, after]) in &adopted {
         let controller = if after.is_null() { before } else { after }["controllerName"].as_str();
         plan.notes.push(format!(
@@ -85,7 +104,7 @@ pub(super) fn compare(
             .map(|files| input::load(files, &mut stand_ins));
         let keys = sides.iter().flat_map(|side| side.objects.keys());
         namespaces.extend(keys.map(|key| key.namespace.to_string()));
-        let part = compare_set(sides, !adopted.is_empty(), ignore, scope);
+        let part = compare_set(sides, &controllers, ignore, scope);
         if !part.errors.is_empty() {
             return Ok(part);
         }
@@ -147,7 +166,12 @@ fn cut(plan: &mut Plan) {
 }
 
 /// Compares the objects of one environment.
-fn compare_set(mut loaded: [Loaded; 2], is_adopted: bool, ignore: &Ignore, scope: &Scope) -> Plan {
+fn compare_set(
+    mut loaded: [Loaded; 2],
+    controllers: &BTreeSet<String>,
+    ignore: &Ignore,
+    scope: &Scope,
+) -> Plan {
     let mistakes = unjudged::changed_invalid(&loaded[1], &loaded[0]);
     let mistakes =
         mistakes.filter(|invalid| invalid.is_mistake && !ignore.covers_problem(&invalid.problem));
@@ -193,6 +217,7 @@ fn compare_set(mut loaded: [Loaded; 2], is_adopted: bool, ignore: &Ignore, scope
         assumed
             .map(|key| format!("{key} is not in the manifests; the plan assumes that it exists")),
     );
+    let mistyped = mistyped_services(&sides, &referred);
     placeholders.extend(referred);
     sides
         .iter_mut()
@@ -228,18 +253,22 @@ fn compare_set(mut loaded: [Loaded; 2], is_adopted: bool, ignore: &Ignore, scope
             .key()
             .is_some_and(|key| scope.contains(&key.namespace))
     };
+    plan.problems.extend(mistyped.iter().map(|Mistyped { user, missing, meant }| {
+        let message = format!("{missing} is not in the manifests, but {meant} is; correct the name, or add the Service");
+        PlanProblem::of(user, &Problem::new(Reason::BackendNotFound, message))
+    }));
     plan.changed.retain(is_own);
     plan.problems.retain(|problem| is_own(&problem.object));
     let doubts = Sides {
         loaded: &loaded,
         objects: &sides,
         unserved: [&before.unserved, &after.unserved],
-        is_adopted,
+        controllers,
     };
     plan.unknown.extend(doubts.unknown(ignore, scope));
     plan.notes.extend(doubts.notes(scope));
     plan.notes.extend(assumed);
-    let doubtful = doubtful(&own, &sides, problems).into_iter();
+    let doubtful = doubtful(&own, &sides, problems, &loaded).into_iter();
     plan.unknown.extend(doubtful.map(|key| NotCompared {
         message: format!("{key} has a problem in the manifests, so an installation may serve it differently; see `shardway check`"),
         can_hide_loss: true,
@@ -260,6 +289,7 @@ fn doubtful(
     changed: &BTreeSet<&ObjectKey>,
     sides: &[Objects; 2],
     [before, after]: [&Problems; 2],
+    loaded: &[Loaded; 2],
 ) -> BTreeSet<ObjectKey> {
     let mut related = BTreeSet::new();
     for (key, object) in changed.iter().flat_map(|key| {
@@ -275,10 +305,9 @@ fn doubtful(
                 .flat_map(|field| version.references(field, &key.namespace)),
         );
     }
-    // A shadowed route is served as it is written, and the comparison knows who gets its requests.
     let has_problem = |problems: &Problems, key: &ObjectKey| {
         let mut own = problems.get(key).into_iter().flatten();
-        own.any(|problem| problem.reason != Reason::Shadowed)
+        own.any(|problem| !is_certain(problem, key, loaded))
     };
     related.retain(
         |key| match (sides[0].contains_key(key), sides[1].contains_key(key)) {
@@ -293,6 +322,36 @@ fn doubtful(
         },
     );
     related
+}
+
+/// Whether the manifests have all that causes a problem, so that an installation has it too.
+fn is_certain(problem: &Problem, key: &ObjectKey, loaded: &[Loaded; 2]) -> bool {
+    let is_complete = |is_open: &dyn Fn(&serde_json::Value) -> bool| {
+        loaded.iter().all(|side| {
+            let Some(document) = side.documents.get(key) else {
+                return true;
+            };
+            let parents = above(&document.object, &key.namespace);
+            !side.variables.contains_key(key)
+                && parents.iter().all(|parent| {
+                    let document = side.documents.get(parent);
+                    !side.variables.contains_key(parent)
+                        && document.is_some_and(|parent| !is_open(&parent.object))
+                })
+        })
+    };
+    match problem.reason {
+        // It is served as it is written, and the comparison knows who gets its requests.
+        Reason::Shadowed => true,
+        // The Service is there, and lacks the port.
+        Reason::BackendNotFound => problem.referent.is_none(),
+        Reason::NoMatchingParent | Reason::NoMatchingListenerHostname => is_complete(&|_| false),
+        // An installation can add labels to a Namespace.
+        Reason::NotAllowedByListeners => {
+            is_complete(&|parent| parent.to_string().contains("\"Selector\""))
+        }
+        _ => false,
+    }
 }
 
 fn valid_objects(batch: Batch) -> Objects {

@@ -1,7 +1,7 @@
 //! Finds changes in the input that Shardway does not read.
 //!
-//! Any such change is "not known": a program that the plan does not run can turn it into routes or
-//! policies. The exceptions are Kubernetes' own kinds without routing, such as Deployment.
+//! Such a change is "not known" if a program that the plan does not run can turn it into routes or
+//! policies. `foreign` decides that for objects, and `other_files` for files. A note lists the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -12,27 +12,57 @@ use operator_objects::version::referent;
 use operator_objects::{Document, Problem, Unused};
 use serde_json::Value;
 
+use super::content::differences;
+use super::foreign::{Bearing, Links, is_about_services};
+use super::other_files::Reach;
 use super::verdict::not_known;
-use crate::input::{File, Input, Role, Unread, variables};
+use crate::input::{File, Input, Role, Unread, parse_settings, variables};
 use crate::objects::{is_policy, list};
 
+/// Names in one message.
+const NAMES_MAX: usize = 5;
+
 /// The kinds and paths that the user declares unrelated to requests.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Debug, Default, Clone, clap::Args)]
 pub(super) struct Ignore {
     /// A kind of another project, a file or folder, or files such as *.tf, whose changes cannot affect requests. Can be repeated
     #[arg(long = "ignore", value_name = "KIND|PATH", value_delimiter = ',')]
     names: Vec<String>,
+    /// Count each change of an object of another project, or of an unrendered file, as not known
+    #[arg(long)]
+    strict: bool,
+    /// The files with invalid documents that no deployer reads.
+    #[arg(skip)]
+    unrelated: BTreeSet<String>,
+}
+
+/// The changes of the input that Shardway does not read.
+pub(super) struct Changes {
+    pub(super) unknown: Vec<NotCompared>,
+    /// It names the changes that are taken to have no effect.
+    pub(super) note: Option<String>,
+    /// The user's flags, and the invalid files among those changes.
+    pub(super) ignore: Ignore,
+}
+
+/// Sorts changes into those that are not known, and those without an effect.
+#[derive(Default)]
+struct Findings {
+    messages: Vec<String>,
+    unrelated: BTreeSet<String>,
 }
 
 /// The contents that each side has under one name.
 type Versions<'a, T = &'a Value> = BTreeMap<String, [Vec<T>; 2]>;
 
-pub(super) fn changes(sides: [&Input; 2], ignore: &Ignore) -> Vec<NotCompared> {
-    let mut messages = unread(sides, ignore);
-    let (mut foreign, mut own) = (
-        Versions::new(),
-        BTreeMap::<ObjectKey, [Vec<&Value>; 2]>::new(),
-    );
+/// `controllers` has the words in the names of the controllers whose classes the plan has adopted.
+pub(super) fn changes(
+    sides: [&Input; 2],
+    controllers: &BTreeSet<String>,
+    ignore: &Ignore,
+) -> Changes {
+    let mut own = BTreeMap::<ObjectKey, [Vec<&Value>; 2]>::new();
+    let (mut objects, mut settings) = (Versions::new(), Versions::new());
     for (side, input) in sides.iter().enumerate() {
         for file in input.files().filter(|file| file.role != Role::Unrendered) {
             let documents = file.objects();
@@ -44,29 +74,264 @@ pub(super) fn changes(sides: [&Input; 2], ignore: &Ignore) -> Vec<NotCompared> {
             // `unread` reports a template.
             if file.role == Role::Applied && !ignore.covers_file(&file.name, &file.shown) {
                 for (name, content) in foreign_documents(file, ignore) {
-                    foreign.entry(name).or_default()[side].push(content);
+                    if name == file.name {
+                        settings.entry(name).or_default()[side].push(content);
+                    }
+                }
+                for object in file.objects().filter(|object| ignore.is_foreign(object)) {
+                    objects.entry(object.key().to_string()).or_default()[side].push(object);
                 }
             }
         }
     }
-    for (name, [old, new]) in foreign.iter().filter(|(_, [old, new])| !is_same(old, new)) {
-        let fix = if name.to_lowercase().contains("kustomization.y") {
-            "; pass --render"
-        } else {
-            ""
-        };
-        messages.push(format!(
-            "{name} {}, and Shardway does not read it{fix}",
-            verb(old, new)
-        ));
-    }
+    let reach = Reach::of(sides).filter(|_| !ignore.strict);
+    let mut findings = Findings::default();
+    findings.add_unread(sides, reach.as_ref(), ignore);
+    let links = (!ignore.strict && !objects.is_empty()).then(|| Links::of(sides, controllers));
+    let mut related = findings.add_objects(objects, links.as_ref());
+    let unrelated = reach.as_ref().map(|reach| unrelated_files(sides, reach));
+    related.extend(findings.add_settings(settings, unrelated.as_ref()));
+    let unrelated = unrelated.unwrap_or_default();
+    let Findings {
+        mut messages,
+        unrelated: names,
+    } = findings;
     messages.extend(followed(sides));
-    messages.extend(used_by_foreign(&own, &foreign));
+    messages.extend(used_by_foreign(&own, &related));
     let omitted = sides[1].omitted.iter();
     let omitted = omitted.filter(|(folder, _)| !ignore.covers_file(folder, folder));
-    messages.extend(used_by_unrendered(&own, &foreign, omitted));
-    messages.extend(changed_variables(sides, &own, &foreign));
-    messages.into_iter().map(not_known).collect()
+    messages.extend(used_by_unrendered(&own, &related, omitted));
+    messages.extend(changed_variables(sides, &own, &related));
+    let mut seen = BTreeSet::new();
+    messages.retain(|message| seen.insert(message.clone()));
+    Changes {
+        unknown: messages.into_iter().map(not_known).collect(),
+        note: (!names.is_empty()).then(|| {
+            let names = abridged(names.into_iter().collect());
+            format!("these changes concern nothing that routing reads, so the plan assumes that they have no effect (see --strict): {names}")
+        }),
+        ignore: Ignore { unrelated, ..ignore.clone() },
+    }
+}
+
+impl Findings {
+    fn add_unread(&mut self, sides: [&Input; 2], reach: Option<&Reach<'_>>, ignore: &Ignore) {
+        let mut all: Versions<'_, &Unread> = Versions::new();
+        for (side, input) in sides.iter().enumerate() {
+            let unread = input.unread.iter();
+            for unread in unread.filter(|unread| !ignore.covers_file(&unread.name, &unread.shown)) {
+                all.entry(unread.name.clone()).or_default()[side].push(unread);
+            }
+        }
+        for [old, new] in all.values() {
+            let is_same =
+                old.len() == new.len() && old.iter().zip(new).all(|(old, new)| old.equals(new));
+            let Some(last) = new.last().or(old.last()) else {
+                continue;
+            };
+            // If a renderer reads the file on the other side, the manifests show what that changes.
+            let is_read_once = match (old.is_empty(), new.is_empty()) {
+                (true, _) => sides[0].has_rendered(last),
+                (_, true) => sides[1].has_rendered(last),
+                _ => false,
+            };
+            if is_same || is_read_once {
+                continue;
+            }
+            let versions = || old.iter().chain(new);
+            let is_out_of_reach = reach.is_some_and(|reach| {
+                let texts: Vec<String> = versions().filter_map(|unread| unread.text()).collect();
+                versions().all(|unread| unread.is_unused) && !reach.covers(&last.name, &texts)
+            });
+            let is_for_pods = !ignore.strict
+                && old.len() == new.len()
+                && old.iter().zip(new).all(|(old, new)| {
+                    let settings = old.settings.as_ref().zip(new.settings.as_ref());
+                    settings.is_some_and(|(old, new)| differences(old, new).is_empty())
+                });
+            if is_out_of_reach || is_for_pods {
+                self.unrelated.insert(last.shown.clone());
+            } else {
+                self.messages
+                    .push(format!("{} has changed; {}", last.shown, last.reason));
+            }
+        }
+    }
+
+    /// Returns the objects that can define routes, or write what routing reads. Without `links`,
+    /// each object can.
+    fn add_objects<'a>(
+        &mut self,
+        objects: Versions<'a, &'a Document>,
+        links: Option<&Links>,
+    ) -> Versions<'a> {
+        let mut related = Versions::new();
+        for (name, documents) in objects {
+            let bearings = documents
+                .iter()
+                .flatten()
+                .map(|document| Some(links?.bearing(document)));
+            let bearing = bearings.max().flatten().unwrap_or(Bearing::Routing);
+            let [old, new] = documents.map(|all| {
+                all.iter()
+                    .map(|document| &document.object)
+                    .collect::<Vec<_>>()
+            });
+            if !is_same(&old, &new) {
+                let paths =
+                    (old.len() == new.len() && links.is_some()).then(|| changed_paths(&old, &new));
+                let has_paths = paths.as_ref().is_none_or(|paths| !paths.is_empty());
+                let cause = match bearing {
+                    Bearing::Routing => has_paths.then_some("Shardway does not read it"),
+                    Bearing::Writer => has_paths.then_some(
+                        "it may write a Secret or a ConfigMap that decides about requests",
+                    ),
+                    Bearing::Provider => (has_paths && !old.is_empty())
+                        .then_some("it may provide a certificate or a chart that is in use"),
+                    Bearing::Backend => {
+                        let has_ports = paths
+                            .as_ref()
+                            .is_none_or(|paths| paths.iter().any(|path| is_about_services(path)));
+                        (has_ports && !old.is_empty())
+                            .then_some("it may create a Service that a route uses")
+                    }
+                    Bearing::Unrelated => None,
+                };
+                if let Some(cause) = cause {
+                    let is_chart = old.iter().chain(&new).any(|object| names_chart(object));
+                    let fix = if is_chart {
+                        "; to render its chart, see --charts and --pull-from"
+                    } else {
+                        ""
+                    };
+                    let place = paths
+                        .map(|paths| format!(" in {}", abridged(paths)))
+                        .unwrap_or_default();
+                    self.messages.push(format!(
+                        "{name} {}{place}, and {cause}{fix}",
+                        verb(&old, &new)
+                    ));
+                } else {
+                    self.unrelated.insert(name.clone());
+                }
+            }
+            if bearing >= Bearing::Writer {
+                related.insert(name, [old, new]);
+            }
+        }
+        related
+    }
+
+    /// Returns the files of other tools that are not among the changed `unrelated` ones. Those are
+    /// `None` if the deployers are not known.
+    fn add_settings<'a>(
+        &mut self,
+        mut files: Versions<'a>,
+        unrelated: Option<&BTreeSet<String>>,
+    ) -> Versions<'a> {
+        let is_unrelated = |name: &String| unrelated.is_some_and(|all| all.contains(name));
+        for (name, [old, new]) in files.iter().filter(|(_, [old, new])| !is_same(old, new)) {
+            let is_for_pods =
+                unrelated.is_some() && old.len() == new.len() && changed_paths(old, new).is_empty();
+            if is_for_pods || is_unrelated(name) {
+                self.unrelated.insert(name.clone());
+                continue;
+            }
+            let fix = if name.to_lowercase().contains("kustomization.y") {
+                "; pass --render"
+            } else {
+                ""
+            };
+            self.messages.push(format!(
+                "{name} {}, and Shardway does not read it{fix}",
+                verb(old, new)
+            ));
+        }
+        files.retain(|name, _| !is_unrelated(name));
+        files
+    }
+}
+
+/// The changed YAML and JSON files without Kubernetes' objects that no deployer reads, by their
+/// names and by their paths for messages.
+fn unrelated_files(sides: [&Input; 2], reach: &Reach<'_>) -> BTreeSet<String> {
+    let mut all: Versions<'_, &File> = Versions::new();
+    for (side, input) in sides.iter().enumerate() {
+        for file in input.files() {
+            all.entry(file.name.clone()).or_default()[side].push(file);
+        }
+    }
+    let mut unrelated = BTreeSet::new();
+    for (name, [old, new]) in &all {
+        let files = || old.iter().chain(new);
+        let may_be_manifest = |file: &&File| {
+            let is_written_for_kubernetes =
+                file.text.contains("apiVersion") && file.text.contains("metadata");
+            file.role != Role::Applied
+                || is_written_for_kubernetes
+                || file.objects().any(|object| !object.name.is_empty())
+        };
+        if old
+            .iter()
+            .map(|file| &file.text)
+            .eq(new.iter().map(|file| &file.text))
+            || files().any(may_be_manifest)
+        {
+            continue;
+        }
+        let texts: Vec<String> = files().map(|file| file.text.clone()).collect();
+        let is_release = |text: &String| {
+            super::content::installs(&parse_settings(text)) && text.contains("chart")
+        };
+        if !reach.covers(name, &texts) && !texts.iter().any(is_release) {
+            unrelated.extend(files().flat_map(|file| [file.name.clone(), file.shown.clone()]));
+        }
+    }
+    unrelated
+}
+
+/// The paths at which the versions differ, except in pods and in the order of a deployment.
+fn changed_paths(old: &[&Value], new: &[&Value]) -> Vec<String> {
+    let pairs = old.iter().zip(new);
+    let paths = pairs.flat_map(|(old, new)| differences(&without_order(old), &without_order(new)));
+    paths.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn without_order(object: &Value) -> Value {
+    let mut object = object.clone();
+    if let Some(Value::Object(metadata)) = object.get_mut("metadata")
+        && let Value::Object(annotations) = metadata
+            .entry("annotations")
+            .or_insert(serde_json::json!({}))
+    {
+        annotations.retain(|name, _| !is_about_order(name));
+    }
+    object
+}
+
+/// Whether an annotation only tells a deployer when to apply an object, or how to compare it.
+pub(super) fn is_about_order(annotation: &str) -> bool {
+    let name = annotation.strip_prefix("argocd.argoproj.io/");
+    matches!(
+        name,
+        Some("sync-wave" | "sync-options" | "compare-options" | "manifest-generate-paths")
+    )
+}
+
+fn names_chart(object: &Value) -> bool {
+    let spec = &object["spec"];
+    object["kind"] == "HelmRelease"
+        || list(&spec["sources"]).any(|source| source["chart"].is_string())
+}
+
+fn abridged(mut names: Vec<String>) -> String {
+    let more = names.drain(names.len().min(NAMES_MAX)..).count();
+    let more = if more > 0 {
+        format!(" and {more} more")
+    } else {
+        String::new()
+    };
+    names.join(", ") + &more
 }
 
 impl Ignore {
@@ -85,7 +350,18 @@ impl Ignore {
             .origin
             .as_ref()
             .map(|origin| origin.file.to_string_lossy());
-        problem.object.is_none() && file.is_some_and(|file| self.covers_file(&file, &file))
+        problem.object.is_none()
+            && file.is_some_and(|file| {
+                self.covers_file(&file, &file) || self.unrelated.contains(&*file)
+            })
+    }
+
+    /// Whether it is an object of another project, and the user has not excluded its kind.
+    fn is_foreign(&self, document: &Document) -> bool {
+        let unused = Unused::of(&document.group, &document.kind);
+        unused.is_some_and(|unused| unused != Unused::Unrelated || document.version.is_empty())
+            && !document.name.is_empty()
+            && !self.covers_kind(document)
     }
 
     fn covers_kind(&self, document: &Document) -> bool {
@@ -104,14 +380,13 @@ pub(super) fn foreign_documents<'a>(
 ) -> impl Iterator<Item = (String, &'a Value)> {
     file.documents.iter().filter_map(|document| match document {
         Ok(document) => {
-            let unused = Unused::of(&document.group, &document.kind)?;
-            if ignore.covers_kind(document) {
-                None
-            } else if document.name.is_empty() {
+            Unused::of(&document.group, &document.kind)?;
+            if document.name.is_empty() && !ignore.covers_kind(document) {
                 Some((file.name.clone(), &document.object))
             } else {
-                let is_related = unused != Unused::Unrelated || document.version.is_empty();
-                is_related.then(|| (document.key().to_string(), &document.object))
+                ignore
+                    .is_foreign(document)
+                    .then(|| (document.key().to_string(), &document.object))
             }
         }
         Err(error) => {
@@ -122,32 +397,6 @@ pub(super) fn foreign_documents<'a>(
             Some((file.name.clone(), &fragment.object))
         }
     })
-}
-
-fn unread(sides: [&Input; 2], ignore: &Ignore) -> Vec<String> {
-    let mut all: Versions<'_, &Unread> = Versions::new();
-    for (side, input) in sides.iter().enumerate() {
-        for unread in input
-            .unread
-            .iter()
-            .filter(|unread| !ignore.covers_file(&unread.name, &unread.shown))
-        {
-            all.entry(unread.name.clone()).or_default()[side].push(unread);
-        }
-    }
-    let changed = all.values().filter_map(|[old, new]| {
-        let is_same =
-            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| old.equals(new));
-        let last = new.last().or(old.last())?;
-        // If a renderer reads the file on the other side, the manifests show what that changes.
-        let is_read_once = match (old.is_empty(), new.is_empty()) {
-            (true, _) => sides[0].has_rendered(last),
-            (_, true) => sides[1].has_rendered(last),
-            _ => false,
-        };
-        (!is_same && !is_read_once).then(|| format!("{} has changed; {}", last.shown, last.reason))
-    });
-    changed.collect()
 }
 
 /// The manifests show what a new or deleted object of Flux or Argo CD does.

@@ -86,8 +86,14 @@ fn summary(plan: &Plan) -> String {
     let verdict = match plan.request_changes.is_empty() {
         _ if plan.loses_protection() => "Requests lose a restriction.",
         true if !plan.errors.is_empty() => "Correct the problems to see what the manifests change.",
-        _ if plan.may_lose_protection() => "It is not known whether requests lose a restriction.",
-        true if plan.unknown.is_empty() => {
+        _ if !plan.lost_restrictions.is_empty() => {
+            "It is not known whether requests lose a restriction."
+        }
+        _ if plan.may_lose_protection() => {
+            "The compared objects keep their restrictions. It is not known whether requests lose a restriction through the other parts."
+        }
+        // A new problem, such as a missing Secret, can close a route that keeps its settings.
+        true if plan.unknown.is_empty() && plan.problems.iter().all(|problem| problem.is_old) => {
             "No request changes its route, its backend or its restrictions."
         }
         _ => "No request loses a restriction.",

@@ -8,10 +8,19 @@ use api_admin::plan::NotCompared;
 use operator_objects::spec::Reference;
 use serde_json::Value;
 
-use super::ignored::{Ignore, above};
+use super::foreign::project_words;
+use super::ignored::{Ignore, above, is_about_order};
 use super::verdict::not_known;
 use crate::input::{Invalid, Loaded, Objects};
 use crate::objects::{list, parent_key};
+
+/// The annotations with which Helm, Argo CD and Flux apply an object only at times, or never.
+const HOOKS: [&str; 4] = [
+    "helm.sh/hook",
+    "argocd.argoproj.io/hook",
+    "kustomize.toolkit.fluxcd.io/reconcile",
+    "kustomize.toolkit.fluxcd.io/ssa",
+];
 
 /// The old and the new state of one environment.
 pub(super) struct Sides<'a> {
@@ -19,8 +28,8 @@ pub(super) struct Sides<'a> {
     pub(super) objects: &'a [Objects; 2],
     /// The Gateways and Ingresses of other controllers.
     pub(super) unserved: [&'a BTreeSet<ObjectKey>; 2],
-    /// Whether the classes belong to another controller, which can read any annotation.
-    pub(super) is_adopted: bool,
+    /// The words in the names of the other controllers whose classes the plan has adopted.
+    pub(super) controllers: &'a BTreeSet<String>,
 }
 
 /// The invalid documents of `side` that `other` lacks.
@@ -81,6 +90,8 @@ impl Sides<'_> {
                 "it is for another controller"
             } else if stays && old.variables.get(key) != new.variables.get(key) {
                 "the plan does not have the values of its variables"
+            } else if self.may_be_skipped(key) {
+                "an annotation decides whether it is applied"
             } else if stays && self.has_other_annotations(key) {
                 "another controller can read its annotations"
             } else if stays
@@ -150,17 +161,35 @@ impl Sides<'_> {
             || parents.any(|parent| parent_key(parent, &key.namespace).is_none())
     }
 
-    /// An annotation of a Gateway can make its load balancer public.
+    /// Charts use hooks for the Secrets and ConfigMaps of their jobs, so these do not count.
+    fn may_be_skipped(&self, key: &ObjectKey) -> bool {
+        let has_hook = |object: &Value| {
+            let mut values = HOOKS
+                .iter()
+                .map(|name| &object["metadata"]["annotations"][name]);
+            values.any(|value| !value.is_null() && *value != "enabled" && *value != "Override")
+        };
+        !key.group.is_empty() && self.versions(key).any(has_hook)
+    }
+
+    /// Any annotation of a Gateway can make its load balancer public. Of a route, another
+    /// controller reads those of its own project.
     fn has_other_annotations(&self, key: &ObjectKey) -> bool {
-        let is_read = Kind::of(key).is_some_and(|kind| {
-            kind == Kind::Gateway || (self.is_adopted && kind.route().is_some())
-        });
+        let is_gateway = Kind::of(key) == Some(Kind::Gateway);
+        let is_route = Kind::of(key).is_some_and(|kind| kind.route().is_some());
+        let is_read = is_gateway || (is_route && !self.controllers.is_empty());
+        let is_of_controller = |name: &str| {
+            name.split_once('/').is_none_or(|(project, _)| {
+                project_words(project).any(|word| self.controllers.contains(word))
+            })
+        };
         let foreign = self.versions(key).map(|object| {
             let all = object["metadata"]["annotations"]
                 .as_object()
                 .into_iter()
                 .flatten();
-            all.filter(|(name, _)| !name.contains(api::POOL_GROUP))
+            all.filter(|(name, _)| !name.contains(api::POOL_GROUP) && !is_about_order(name))
+                .filter(|(name, _)| is_gateway || is_of_controller(name))
                 .collect::<Vec<_>>()
         });
         is_read

@@ -3,14 +3,14 @@
 use super::*;
 
 const ALL: &str = "resources: [gateway.yaml, route.yaml, policy.yaml]\n";
-const CHART: &str = "apiVersion: v2\nname: shop\nversion: 1.0.0\n";
+pub(super) const CHART: &str = "apiVersion: v2\nname: shop\nversion: 1.0.0\n";
 
-fn without_namespace(manifest: &str) -> String {
+pub(super) fn without_namespace(manifest: &str) -> String {
     manifest.replace(", namespace: shop", "")
 }
 
 /// Has a chart with a protected route, and these files.
-fn with_chart(files: &[(&str, &str)]) -> Option<Repository> {
+pub(super) fn with_chart(files: &[(&str, &str)]) -> Option<Repository> {
     let route = format!(
         "{{{{ if .Capabilities.APIVersions.Has \"gateway.networking.k8s.io/v1/HTTPRoute\" }}}}\n{}{{{{ end }}}}",
         ROUTE.replace("shop.test", "{{ .Values.host }}")
@@ -370,5 +370,80 @@ fn a_chart_gets_its_local_dependencies_and_does_without_remote_ones() {
         plan("shop/values.yaml", "first: {port: 2}\n"),
         3,
         &["without the dependency app"],
+    );
+}
+
+#[test]
+fn an_omitted_part_depends_only_on_the_kustomizations_above_it() {
+    let secret = object(
+        "v1",
+        "Secret",
+        "a",
+        "stringData: {a: 'ENC[1]'}\nsops: {version: 3.9.0}",
+    );
+    let repository = Repository::new(&[
+        ("kustomization.yaml", "resources: [remote, shop]\n"),
+        (
+            "remote/kustomization.yaml",
+            "resources: ['https://git.test/base']\n",
+        ),
+        (
+            "shop/kustomization.yaml",
+            "resources: [web.yaml]\ngenerators: [secrets.yaml]\n",
+        ),
+        ("shop/web.yaml", GATEWAY),
+        (
+            "shop/secrets.yaml",
+            &object("viaduct.ai/v1", "ksops", "a", "files: [a.yaml]"),
+        ),
+        ("shop/a.yaml", &secret),
+    ]);
+    let Some(repository) = repository.with(Counterpart::Kustomize) else {
+        return;
+    };
+    for (name, text, code) in [
+        (
+            "shop/kustomization.yaml",
+            "resources: [web.yaml]\ngenerators: [secrets.yaml]\nnamespace: shop\n",
+            0,
+        ),
+        ("shop/a.yaml", &secret.replace("[1]", "[2]"), 0),
+        (
+            "kustomization.yaml",
+            "resources: [remote, shop]\nimages: [{name: a, newTag: b}]\n",
+            0,
+        ),
+        (
+            "kustomization.yaml",
+            "resources: [remote, shop]\nnamespace: shop\n",
+            3,
+        ),
+    ] {
+        let (found, output) = repository.plan(&[(name, text)]);
+        assert_eq!(found, code, "{text}: {output}");
+    }
+}
+
+#[test]
+fn flux_leaves_the_variables_of_an_object_that_opts_out() {
+    let spec = "spec: {path: ./shop, postBuild: {substitute: {DOMAIN: test}}}";
+    let route = ROUTE.replace(".test", ".${DOMAIN}");
+    let repository = Repository::new(&[
+        (
+            "cluster/app.yaml",
+            &object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "a", spec),
+        ),
+        ("shop/web.yaml", GATEWAY),
+        ("shop/route.yaml", &route),
+    ]);
+    let Some(repository) = repository.with(Counterpart::Kustomize) else {
+        return;
+    };
+    let labels = "metadata: {labels: {kustomize.toolkit.fluxcd.io/substitute: disabled}, ";
+    let changes = [("shop/route.yaml", &*route.replace("metadata: {", labels))];
+    expect(
+        repository.plan(&changes),
+        3,
+        &["shop.test:80 loses its route"],
     );
 }

@@ -1,0 +1,162 @@
+//! Decides which unrendered files can become manifests.
+//!
+//! In a repository that Flux or Argo CD applies, these two define what can be read. In any other,
+//! an unknown program applies the files, so each of them can matter.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use operator_objects::{Document, Unused};
+
+use super::content::{self, each_field, strings};
+use crate::input::{File, Input};
+use crate::objects::list;
+
+/// The files that the deployers of both states can read without the plan following them.
+pub(super) struct Reach<'a> {
+    sides: [&'a Input; 2],
+    /// The starts of the paths whose YAML and JSON they can read.
+    settings: BTreeSet<String>,
+    /// The starts of the paths that a plugin or another program reads.
+    programs: BTreeSet<String>,
+    /// The names and texts of the unrendered files that define routing, or that a plugin reads.
+    generators: OnceCell<Vec<(&'a str, String)>>,
+}
+
+impl<'a> Reach<'a> {
+    /// Returns `None` if a state has no object of Flux or Argo CD.
+    pub(super) fn of(sides: [&'a Input; 2]) -> Option<Self> {
+        let rendered = |side: &'a Input| {
+            let files = side.files().filter(|file| file.is_rendered);
+            files.flat_map(File::objects)
+        };
+        let is_known =
+            |side: &'a Input| !side.followed.is_empty() || rendered(side).any(is_deployer);
+        if !sides.into_iter().all(is_known) {
+            return None;
+        }
+        let mut reach = Self {
+            sides,
+            settings: BTreeSet::new(),
+            programs: BTreeSet::new(),
+            generators: OnceCell::new(),
+        };
+        let foreign = sides.into_iter().flat_map(rendered).filter(|document| {
+            Unused::of(&document.group, &document.kind) == Some(Unused::Foreign)
+                // Flux reads only manifests and Kustomizations, which the plan renders anyway.
+                && !document.group.ends_with("kustomize.toolkit.fluxcd.io")
+                && content::installs(&document.object["spec"])
+        });
+        foreign.for_each(|document| reach.add(document));
+        Some(reach)
+    }
+
+    /// Whether a file can affect requests. `texts` are its versions.
+    pub(super) fn covers(&self, name: &str, texts: &[String]) -> bool {
+        let path = Path::new(name);
+        let file = path.file_name().unwrap_or_default().to_string_lossy();
+        let extension = path.extension().unwrap_or_default().to_string_lossy();
+        let is_settings = ["yaml", "yml", "json"].contains(&&*extension);
+        // It takes the place of a submodule.
+        let is_commit =
+            |text: &String| text.len() >= 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        file.starts_with('.')
+            || ["jsonnet", "libsonnet"].contains(&&*extension)
+            || (is_settings && is_below(name, &self.settings))
+            || is_below(name, &self.programs)
+            || texts
+                .iter()
+                .any(|text| is_commit(text) || content::defines_routing(text))
+            || self.generators().iter().any(|(generator, text)| {
+                let generator = Path::new(generator);
+                let is_import = generator.extension() == path.extension()
+                    && is_below(&generator.to_string_lossy(), &self.programs);
+                is_import || generator.parent() == path.parent() || text.contains(&*file)
+            })
+    }
+
+    fn add(&mut self, deployer: &Document) {
+        let spec = &deployer.object["spec"];
+        let mut has_plugin = false;
+        each_field(spec, &mut |field, _| has_plugin |= field == "plugin");
+        each_field(spec, &mut |field, value| {
+            // The `path` of a probe or of an Ingress has no source beside it.
+            let sources = list(value).chain([value]);
+            let paths = sources.filter(|source| !source["repoURL"].is_null());
+            for path in paths.flat_map(|source| strings(&source["path"])) {
+                self.add_path(path, has_plugin);
+            }
+            if ["valueFiles", "valuesFiles", "components"].contains(&field) {
+                strings(value).for_each(|path| self.add_path(path, false));
+            } else if ["files", "fileParameters"].contains(&field) {
+                let paths = list(value).flat_map(|file| strings(&file["path"]));
+                paths.for_each(|path| self.add_path(path, field != "files"));
+            }
+        });
+        for path in strings(&spec["path"]).chain(strings(&spec["paths"])) {
+            self.add_path(path, true);
+        }
+    }
+
+    /// Keeps the part before the first variable or wildcard.
+    fn add_path(&mut self, path: &str, is_for_program: bool) {
+        let path = match path.split_once('/') {
+            Some((source, rest)) if source.starts_with('$') && !source.contains('{') => rest,
+            _ => path,
+        };
+        let path = path
+            .strip_prefix("./")
+            .unwrap_or(path)
+            .trim_start_matches('/');
+        let start = path
+            .split(['{', '*', '?', '[', '$'])
+            .next()
+            .unwrap_or_default();
+        let start = if path == "." || path.contains("..") {
+            ""
+        } else {
+            start
+        };
+        if is_for_program {
+            self.programs.insert(start.to_owned());
+        }
+        self.settings.insert(start.to_owned());
+    }
+
+    fn generators(&self) -> &[(&'a str, String)] {
+        self.generators.get_or_init(|| {
+            let new = self.sides[1];
+            // A manifest that no Kustomization lists reads no other file.
+            let unread = new
+                .unread
+                .iter()
+                .filter(|unread| !unread.name.ends_with(".yaml"));
+            let programs = unread.filter_map(|unread| Some((&*unread.name, unread.text()?)));
+            // Such as a helmfile.
+            let settings = new.files().filter(|file| {
+                file.objects().all(|document| document.name.is_empty())
+                    && file.text.contains("releases:")
+            });
+            programs
+                .chain(settings.map(|file| (&*file.name, file.text.clone())))
+                .filter(|(name, text)| {
+                    is_below(name, &self.programs) || content::defines_routing(text)
+                })
+                .collect()
+        })
+    }
+}
+
+/// Whether it is an object of Flux or Argo CD that applies folders of a repository.
+pub(super) fn is_deployer(document: &Document) -> bool {
+    matches!(
+        (&*document.group, &*document.kind),
+        ("argoproj.io", "Application" | "ApplicationSet")
+            | ("kustomize.toolkit.fluxcd.io", "Kustomization")
+    )
+}
+
+fn is_below(name: &str, starts: &BTreeSet<String>) -> bool {
+    starts.iter().any(|start| name.starts_with(start))
+}
