@@ -78,6 +78,21 @@ mod tests {
     enum FactOfLevel3 {
         #[n(13)]
         Pin(#[n(0)] Pin),
+        /// The canary, the revision before the stage, and the revision that ends it.
+        #[n(15)]
+        Stage(#[n(0)] (api::ShardId, api::Revision, Option<api::Revision>)),
+    }
+
+    #[test]
+    fn the_stage_of_a_release_is_read_and_keeps_the_other_shards_waiting() {
+        let (canary, after, tried) = (api::ShardId(1), api::Revision(7), api::Revision(8));
+        for (resume_at, permitted) in [(None, after), (Some(tried), tried)] {
+            let released = encode(&FactOfLevel3::Stage((canary, after, resume_at)));
+            let Ok(Fact::Stage(stage)) = decode("fact", &released) else {
+                panic!("the stage cannot be read");
+            };
+            assert_eq!((stage.canary, stage.permitted(tried)), (canary, permitted));
+        }
     }
 
     #[test]

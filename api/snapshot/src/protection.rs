@@ -82,16 +82,16 @@ pub enum Fate {
 impl Filter {
     /// Follows a filter that answers only because of a mistake which restricts nothing, such as a
     /// typo in a response header. Only states that are compared have it; it is never stored.
-    pub const MISTAKE: Self = Self::Fail(599);
+    pub const HARMLESS_MISTAKE: Self = Self::Fail(599);
 
-    /// Precedes a filter that stands for a missing RouteFilter. Like [`Self::MISTAKE`], it is never
+    /// Precedes a filter that stands for a missing RouteFilter. Like [`Self::HARMLESS_MISTAKE`], it is never
     /// stored.
     pub const STAND_IN: Self = Self::Fail(598);
 
     /// The restrictions of this filter.
     pub fn restrictions(&self) -> Vec<Restriction> {
         let restriction = match self {
-            Self::Fail(_) if *self == Self::MISTAKE || *self == Self::STAND_IN => {
+            Self::Fail(_) if *self == Self::HARMLESS_MISTAKE || *self == Self::STAND_IN => {
                 return Vec::new();
             }
             Self::Fail(_) => Restriction::Refusal,
@@ -165,11 +165,11 @@ fn restrictions_of_actions(actions: &[Action]) -> Vec<Restriction> {
     refusals.into_iter().chain(others).collect()
 }
 
-/// The restrictions of a list of filters, without the answers that [`Filter::MISTAKE`] follows.
+/// The restrictions of a list of filters, without the answers that [`Filter::HARMLESS_MISTAKE`] follows.
 fn restrictions_of(filters: &[Filter]) -> impl Iterator<Item = Restriction> {
     (1..)
         .zip(filters)
-        .filter(|(next, _)| filters.get(*next) != Some(&Filter::MISTAKE))
+        .filter(|(next, _)| filters.get(*next) != Some(&Filter::HARMLESS_MISTAKE))
         .flat_map(|(_, filter)| filter.restrictions())
 }
 

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | intended | `directResponse`, a redirect | a restriction |
 //! | a broken restriction, or not known | an invalid action that refuses; an unknown snippet | a restriction |
-//! | another mistake | an invalid response header; an Ingress without its Service | [`Filter::MISTAKE`] follows the filter |
+//! | another mistake | an invalid response header; an Ingress without its Service | [`Filter::HARMLESS_MISTAKE`] follows the filter |
 
 use std::collections::BTreeMap;
 
@@ -90,7 +90,7 @@ impl FilterMistakes {
         Self(found)
     }
 
-    /// Adds [`Filter::MISTAKE`] to the entries of a state that have these mistakes.
+    /// Adds [`Filter::HARMLESS_MISTAKE`] to the entries of a state that have these mistakes.
     ///
     /// `meant` tells what a missing RouteFilter stands for.
     pub fn mark(&self, state: &mut State, meant: impl Fn(&MissingFilter) -> MeantFilter) {
@@ -116,7 +116,7 @@ impl FilterMistakes {
                     || is_of_ingress && matches!(filter, Filter::DirectResponse(_));
                 filters.push(filter);
                 if is_mistake {
-                    filters.push(Filter::MISTAKE);
+                    filters.push(Filter::HARMLESS_MISTAKE);
                     filters.extend(
                         replacements
                             .by_ref()

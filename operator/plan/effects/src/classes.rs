@@ -107,7 +107,7 @@ impl<'a> Classes<'a> {
             let rewrites = |filters: &'a [Filter]| {
                 filters.iter().filter(|filter| {
                     filter.restrictions().is_empty()
-                        && ![Filter::MISTAKE, Filter::STAND_IN].contains(filter)
+                        && ![Filter::HARMLESS_MISTAKE, Filter::STAND_IN].contains(filter)
                 })
             };
             if areas.is_everything() && { other_versions }

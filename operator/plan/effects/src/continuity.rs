@@ -29,12 +29,12 @@ impl Interruption {
                 || other.has_backend() && !mixture.has_backend()
                 || mixture.has_invalid_reference && !other.has_invalid_reference
         };
+        let fails = !mixture.is_served();
+        let has_left_committed = fails || is_worse_than(committed);
         // A live rule that fails can stand for a dropped one, which hides the rule that serves.
         let is_closed = live.failure == Some(Failure::Closed);
-        if (is_worse_than(committed) || !mixture.is_served())
-            && (live.is_served() && is_worse_than(live)
-                || is_closed && (is_worse_than(live) || !mixture.is_served()))
-        {
+        let misses_live = (live.is_served() || is_closed) && (fails || is_worse_than(live));
+        if has_left_committed && misses_live {
             return Some(Self::Diverted);
         }
         let changed: Vec<_> = committed.settings.differing(&live.settings).collect();

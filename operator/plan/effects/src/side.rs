@@ -48,7 +48,7 @@ pub struct Outcome {
 pub(crate) enum Failure {
     /// The rule has no backend, or a restriction is broken.
     Closed,
-    /// See [`Filter::MISTAKE`].
+    /// See [`Filter::HARMLESS_MISTAKE`].
     Mistake,
 }
 
@@ -485,7 +485,7 @@ fn stand_ins(filters: &[Filter]) -> impl Iterator<Item = Restriction> {
 pub(crate) fn answer(filters: &[Filter]) -> Option<(Action, Option<Failure>)> {
     filters.iter().enumerate().find_map(|(position, filter)| {
         let status = answered_status(filter)?;
-        let failure = if filters.get(position + 1) == Some(&Filter::MISTAKE) {
+        let failure = if filters.get(position + 1) == Some(&Filter::HARMLESS_MISTAKE) {
             Some(Failure::Mistake)
         } else {
             matches!(filter, Filter::Fail(_)).then_some(Failure::Closed)

@@ -347,18 +347,18 @@ mod tests {
 
     #[test]
     fn only_the_other_shards_show_that_a_route_could_succeed() {
-        let of = |total, deferred| Outcomes {
+        let requests = |total, deferred| Outcomes {
             total,
             deferred,
             ..Outcomes::default()
         };
-        let during = of(50, 50);
+        let during = requests(50, 50);
         for (before, others, expected) in [
-            (of(0, 0), of(50, 0), true),
-            (of(900, 0), of(50, 0), true),
-            (of(900, 0), of(0, 0), false),
-            (of(900, 0), of(50, 50), false),
-            (of(900, 800), of(50, 0), false),
+            (requests(0, 0), requests(50, 0), true),
+            (requests(900, 0), requests(50, 0), true),
+            (requests(900, 0), requests(0, 0), false),
+            (requests(900, 0), requests(50, 50), false),
+            (requests(900, 800), requests(50, 0), false),
         ] {
             assert_eq!(
                 lacks_successes(Traffic { before, during }, others),

@@ -375,6 +375,25 @@ fn the_rollback_of_another_route_does_not_hide_the_first_half_of_a_move() {
     assert_eq!(leader.state(), "v2 v1 Pinned");
 }
 
+#[test]
+fn a_new_leader_tries_a_running_stage_again_on_its_canary_and_keeps_a_reverted_one() {
+    let mut leader = Leader::new(&[STAGED]);
+    let stage = |leader: &Leader| Stage::of(leader.0.committed.facts(), &key("web")).unwrap();
+    leader.apply(&shop("v2"));
+    let first = stage(&leader);
+    leader.0.resync(&Unread::default());
+    leader.receive(Vec::new());
+    leader.receive(Vec::new());
+    let second = stage(&leader);
+    assert_eq!((second.canary, second.resume_at), (first.canary, None));
+    assert!(second.after > first.after);
+    assert_eq!(leader.state(), "v1 Staged");
+    leader.observe(10);
+    leader.0.resync(&Unread::default());
+    leader.receive(Vec::new());
+    assert_eq!(leader.state(), "v1 Reverted");
+}
+
 fn in_batch(manifest: &str) -> String {
     manifest.replace(
         "team}",
