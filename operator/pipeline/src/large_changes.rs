@@ -15,7 +15,7 @@ impl Pipeline {
     pub(crate) async fn continue_large_changes(&mut self) {
         if self.has_large_changes()
             && !self.proposer.needs_resync()
-            && let Some(change) = self.plan(Input::Turn)
+            && let Some(change) = self.plan(Input::ContinueLargeChanges)
         {
             self.commit_change(change, Cause::internal("a change of many routes"))
                 .await;

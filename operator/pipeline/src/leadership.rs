@@ -149,7 +149,7 @@ impl Pipeline {
             // A rejected Gateway is adopted too.
             self.planner
                 .versions_mut()
-                .restore_specs(&self.state.snapshot_copy(), &self.unread);
+                .restore_holds_and_specs(&self.state.snapshot_copy(), &self.unread);
         }
         self.adopt_slices(is_new_history).await;
         self.read_committed_state();

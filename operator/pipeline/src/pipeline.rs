@@ -328,13 +328,13 @@ impl Pipeline {
     /// Plans and commits the effects of changed objects.
     async fn apply(&mut self, batch: Batch) {
         let had_unread_slices = self.unread.has_any(Kind::EndpointSlice);
-        let has_other_unread = self.publish_problems(&batch);
-        if batch.events.is_empty() && !has_other_unread {
+        let unread_has_changed = self.publish_problems(&batch);
+        if batch.events.is_empty() && !unread_has_changed {
             return;
         }
         let span = tracing::info_span!("change", objects = batch.changed.len());
         let traceparent = api_telemetry::trace::traceparent(&span);
-        let change = self.change(batch, has_other_unread, &traceparent);
+        let change = self.change(batch, unread_has_changed, &traceparent);
         match change.instrument(span).await {
             FollowUp::None => {}
             FollowUp::Replan(gateways) => self.replan(gateways.into_iter().collect()).await,
@@ -343,13 +343,14 @@ impl Pipeline {
                 self.publish_all_services();
             }
         }
-        if has_other_unread && had_unread_slices && !self.proposer.needs_resync() {
+        if unread_has_changed && had_unread_slices && !self.proposer.needs_resync() {
             self.update_statuses(routes_without_endpoints(&self.planner));
         }
     }
 
     /// Plans an input against the committed state, and notes the objects that the source must read.
     pub(crate) fn plan(&mut self, input: Input<'_>) -> Option<Change> {
+        self.set_clock();
         let mut change = self.planner.apply(&self.state.snapshot_copy(), input)?;
         self.references.append(&mut change.outcome.references);
         Some(change)
@@ -359,7 +360,7 @@ impl Pipeline {
     async fn change(
         &mut self,
         mut batch: Batch,
-        has_other_unread: bool,
+        unread_has_changed: bool,
         traceparent: &str,
     ) -> FollowUp {
         let (mut all_notes, seen) = (
@@ -369,7 +370,7 @@ impl Pipeline {
         let before = self.planner.translation().large_changes().next_back();
         let input = Input::Events {
             events: batch.events,
-            has_other_unread,
+            unread_has_changed,
         };
         let mut change = self.plan(input).unwrap_or_default();
         let newest = self.planner.translation().large_changes().next_back();

@@ -183,15 +183,14 @@ impl Pipeline {
         }
         self.set_time();
         let change = self.plan(Input::events(Vec::new())).unwrap_or_default();
-        self.commit(change.plan, Cause::internal("certificates expired"))
+        self.commit_change(change, Cause::internal("certificates expired"))
             .await;
         self.evaluate_health().await;
         let size_warnings = self.planner.translation().size_warnings();
         self.metrics.overview.write().size_warnings = size_warnings;
         // Their counts change too often for a write after each change.
         self.status.check_tenants(&self.planner);
-        let mut objects = self.status.changed_tenants(&self.planner);
-        objects.extend(change.statuses);
+        let objects = self.status.changed_tenants(&self.planner);
         self.update_statuses(objects);
         self.publish_counts();
     }

@@ -23,7 +23,6 @@ impl Pipeline {
                 .is_some_and(|at| at.elapsed() < STOPPING_FOR)
         });
         let reports = self.shard_reports();
-        self.set_clock();
         self.plan(Input::Reports {
             reports: &reports,
             stopping: stopping.map(|view| view.shard).collect(),
@@ -54,7 +53,6 @@ impl Pipeline {
     pub(crate) async fn advance_versions(&mut self) {
         let mut objects = 0;
         while !self.proposer.needs_resync() {
-            self.set_clock();
             let Some(step) = self.plan(Input::Step) else {
                 return;
             };

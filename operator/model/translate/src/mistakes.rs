@@ -62,14 +62,18 @@ impl FilterMistakes {
         for (gateway, entries) in state {
             for (key, entry) in entries {
                 let (filters, missing) = match (key, entry) {
-                    (GatewayEntryKey::Rule(route, position), GatewayEntry::Rule(rule)) => {
-                        (&rule.filters, of_rule(index, route, *position, rule))
-                    }
+                    (GatewayEntryKey::Rule(route, position), GatewayEntry::Rule(rule)) => (
+                        &rule.filters,
+                        missing_filters_of_rule(index, route, *position, rule),
+                    ),
                     (GatewayEntryKey::Listener(key), GatewayEntry::Listener(listener))
                         if !listener.is_closed =>
                     {
                         let filters = &listener.filters;
-                        (filters, of_listener(index, gateway, key, filters))
+                        (
+                            filters,
+                            missing_filters_of_listener(index, gateway, key, filters),
+                        )
                     }
                     _ => continue,
                 };
@@ -129,8 +133,8 @@ impl FilterMistakes {
 }
 
 impl MissingFilter {
-    /// Finds what the name stands for in another state: the RouteFilter itself, or one with a similar
-    /// name that only the other version of the route has.
+    /// Finds what the name stands for in another state: the RouteFilter itself, or one with a
+    /// similar name that only the other version of the route has.
     pub fn meant_in<'a>(&self, other: &'a Index) -> Option<&'a RouteFilter> {
         other.route_filter(&self.key).or_else(|| {
             let mut replaced = filters_of(other, self.route.as_ref()?);
@@ -180,8 +184,9 @@ fn filters_of(index: &Index, key: &RouteKey) -> Vec<ObjectKey> {
     }
 }
 
-/// The missing RouteFilters of a rule that fails by mistake. `None` for any other rule.
-fn of_rule(
+/// The missing RouteFilters of a rule that fails by mistake. The list is empty for another kind of
+/// mistake, and `None` for any other rule.
+fn missing_filters_of_rule(
     index: &Index,
     key: &RouteKey,
     position: u16,
@@ -226,7 +231,7 @@ fn of_rule(
     missing_filters(index, &key.namespace, written, &rule.filters)
 }
 
-fn of_listener(
+fn missing_filters_of_listener(
     index: &Index,
     gateway: &GatewayKey,
     key: &ListenerKey,
@@ -272,5 +277,6 @@ fn missing_filters(
         }
         has_cause = true;
     }
+    // An entry with fewer filters than its rule can have left out a restriction.
     (has_cause && served.len() >= written.len()).then_some(missing)
 }

@@ -1,5 +1,5 @@
-//! The second rule for held versions: the mixture serves each request that both the committed and the
-//! live objects serve.
+//! The second rule for held versions: the mixture serves each request that both the committed and
+//! the live objects serve.
 
 use crate::guard::Guard;
 use crate::side::{Action, Failure, Outcome};
@@ -7,11 +7,11 @@ use crate::side::{Action, Failure, Outcome};
 /// How a mixture of versions treats a request worse than the states between which it lies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Interruption {
-    /// It lacks a setting, such as a response header, that is equal in both.
+    /// The mixture lacks a setting, such as a response header, that is equal in both.
     Settings,
-    /// It gives the request to a third route, or can fail a part of such requests.
+    /// The mixture gives the request to a third route, or can fail a part of such requests.
     Diverted,
-    /// It has no route or no backend for the request.
+    /// The mixture has no route or no backend for the request.
     Unserved,
 }
 

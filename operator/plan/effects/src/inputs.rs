@@ -1,4 +1,5 @@
-//! What a restriction decides by. With equal settings and other inputs, it can admit other requests.
+//! The inputs of a restriction: the client's address, the request, and the handling of paths. With
+//! other inputs, equal settings can admit other requests.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -19,19 +20,23 @@ impl Inputs {
         filters: &[Filter],
         matched: Option<&RouteMatch>,
     ) -> Self {
-        let any = |test: fn(&Restriction) -> bool| guard.any_of.iter().any(|way| test(way));
+        let any = |test: fn(&Restriction) -> bool| {
+            guard.any_of.iter().any(|restriction| test(restriction))
+        };
         let mut inputs = Self {
             address: any(Restriction::reads_client_address).then(|| hash(address_source(listener))),
             ..Self::default()
         };
         if any(Restriction::reads_request) {
-            let is_own = |filter: &Filter| {
+            let is_of_guard = |filter: &Filter| {
                 let only = guard.only();
                 only.is_some_and(|only| filter.restrictions().contains(only))
             };
             // Policies run after the filters of the listener, and before those of the rule.
             let all = || listener.filters.iter().chain(filters);
-            let position = all().position(is_own).unwrap_or(listener.filters.len());
+            let position = all()
+                .position(is_of_guard)
+                .unwrap_or(listener.filters.len());
             let earlier: Vec<_> = all()
                 .take(position)
                 .filter(|filter| filter.changes_request())
@@ -96,7 +101,10 @@ impl Guard {
 /// Only conditions on the path are evaluated. All others can hold.
 fn can_hold(action: &[ActionCondition], paths: &[&PathMatch]) -> bool {
     let (mut all, mut literals, mut patterns) = (Conditions::default(), Vec::new(), Vec::new());
-    for condition in action.iter().filter(|on| on.value == "${path}") {
+    for condition in action
+        .iter()
+        .filter(|condition| condition.value == "${path}")
+    {
         patterns.push((&condition.pattern, !condition.is_negated));
     }
     if patterns.is_empty() {

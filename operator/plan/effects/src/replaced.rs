@@ -1,7 +1,7 @@
 //! The rules and listeners that recent commits have replaced.
 //!
-//! A tool such as `kubectl` sends the two halves of a move as separate changes. The state before the
-//! first half must still count as committed when the second one arrives.
+//! A tool such as `kubectl` sends the two halves of a move as separate changes. The state before
+//! the first half must still count as committed when the second one arrives.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -46,7 +46,7 @@ struct Replaced {
 
 /// What a rule does for its requests, from the worst to the best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Service {
+enum RuleEffect {
     Fails,
     Answers,
     Forwards,
@@ -76,19 +76,20 @@ impl ReplacedEntries {
         match key {
             GatewayEntryKey::Listener(_) => {
                 let [before, after] = [old.as_ref(), new].map(listener);
-                if before.map(placement) != after.map(placement) {
+                if before.map(request_selector) != after.map(request_selector) {
                     for listener in before.into_iter().chain(after) {
                         areas.add_place(listener.hostname.as_deref(), "/");
                     }
                 }
             }
             GatewayEntryKey::Rule(..) => {
-                let [before, after] = [old.as_ref(), new].map(|rule| rule.map(service));
+                let [before, after] = [old.as_ref(), new].map(|rule| rule.map(effect_of));
+                // `None` orders below `Fails`, so a removal counts as worse.
                 if after >= before && has_same_requests(old.as_ref(), new) {
                     return;
                 }
-                old.take_if(|_| before == Some(Service::Fails));
-                let failing = new.filter(|_| after == Some(Service::Fails));
+                old.take_if(|_| before == Some(RuleEffect::Fails));
+                let failing = new.filter(|_| after == Some(RuleEffect::Fails));
                 old.iter().chain(failing).for_each(|rule| areas.add(rule));
             }
             _ => {}
@@ -106,7 +107,7 @@ impl ReplacedEntries {
     }
 
     /// The number of the current commit. The first one is 1.
-    pub fn commit(&self) -> u64 {
+    pub fn commit_number(&self) -> u64 {
         self.commit
     }
 
@@ -126,8 +127,8 @@ impl ReplacedEntries {
         all
     }
 
-    /// The states that preceded `served`: one with all replaced rules, and one before each of the last
-    /// changes of listeners. Only the Gateways of the `live` state count, and only the commits
+    /// The states that preceded `served`: one with all replaced rules, and one before each of the
+    /// last changes of listeners. Only the Gateways of the `live` state count, and only the commits
     /// `after` the one with this number.
     pub fn earlier_states(&self, served: &State, live: &State, after: u64) -> Vec<State> {
         let is_listener = |old: &Replaced| matches!(old.key, GatewayEntryKey::Listener(_));
@@ -186,7 +187,8 @@ fn restore<'a>(
             let entries = state.entry(gateway.clone()).or_insert_with(without_rules);
             match old {
                 Some(entry) => entries.insert(key.clone(), entry.clone()),
-                None if entries.get(key).map(service) > Some(Service::Fails) => None,
+                // A rule that serves now stays.
+                None if entries.get(key).map(effect_of) > Some(RuleEffect::Fails) => None,
                 None => entries.remove(key),
             };
         }
@@ -202,7 +204,7 @@ fn listener(entry: Option<&GatewayEntry>) -> Option<&ListenerSpec> {
 }
 
 /// All that decides which requests a listener gives to its rules.
-fn placement(listener: &ListenerSpec) -> impl PartialEq {
+fn request_selector(listener: &ListenerSpec) -> impl PartialEq {
     let answers = answer(&listener.filters).is_some();
     (
         listener.port,
@@ -212,13 +214,13 @@ fn placement(listener: &ListenerSpec) -> impl PartialEq {
     )
 }
 
-fn service(rule: &GatewayEntry) -> Service {
+fn effect_of(rule: &GatewayEntry) -> RuleEffect {
     match action(rule) {
         (Action::Forward(all), _) if all.iter().any(|(backend, _)| backend.is_some()) => {
-            Service::Forwards
+            RuleEffect::Forwards
         }
-        (Action::Respond(_), None) => Service::Answers,
-        _ => Service::Fails,
+        (Action::Respond(_), None) => RuleEffect::Answers,
+        _ => RuleEffect::Fails,
     }
 }
 

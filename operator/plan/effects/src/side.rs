@@ -25,6 +25,8 @@ use crate::{Areas, Entries, Settings};
 /// What a state does with a request.
 #[derive(Debug, Clone, Default)]
 pub struct Outcome {
+    /// The listener that gets it.
+    pub listener: Option<ListenerKey>,
     /// The route and the position of the rule that gets it.
     pub rule: Option<(RouteKey, u16)>,
     /// The match that holds, with its position. A connection has none.
@@ -300,6 +302,7 @@ impl<'a> Side<'a> {
             }
         };
         let mut outcome = Outcome {
+            listener: Some(listener.key.clone()),
             rule,
             ..Outcome::default()
         };

@@ -178,18 +178,9 @@ impl Planner {
         mut plan: Plan,
         mut update: Update,
     ) -> Change {
-        let delta = &mut plan.delta;
-        delta.specs = update.delta.specs;
-        delta.facts.ops.append(&mut update.delta.facts.ops);
-        delta
-            .origin
-            .tenants
-            .append(&mut update.delta.origin.tenants);
-        if let Some(stage) = update.stage {
-            let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
-            self.versions
-                .begin_stage(committed, stage, delta, &shards_of);
-        }
+        let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
+        self.versions
+            .finish(committed, &mut update, &mut plan.delta, &shards_of);
         plan.unreferenced.append(&mut update.unreferenced);
         Change {
             plan,
@@ -661,7 +652,7 @@ impl Planner {
         self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
         self.versions.environment().retain_assumed(&self.adopted);
-        self.versions.restore(committed);
+        self.versions.restore_admitted(committed);
         if !self.adopted.is_empty() {
             self.versions.environment().admit_all_sizes();
         }

@@ -174,7 +174,10 @@ impl World {
         if self.planner.translation().large_changes().len() == 0 {
             return false;
         }
-        let change = self.planner.apply(&self.committed, Input::Turn).unwrap();
+        let change = self
+            .planner
+            .apply(&self.committed, Input::ContinueLargeChanges)
+            .unwrap();
         self.commit(change.plan);
         self.activate();
         true

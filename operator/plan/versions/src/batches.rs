@@ -17,7 +17,8 @@ use crate::store::Switch;
 const OVERDUE_AFTER: Duration = Duration::from_secs(60);
 /// Time without a new member after which the statuses of all members get the count.
 const QUIET_AFTER: Duration = Duration::from_secs(1);
-/// The longest pause between two translations of a batch with a mistake. The pause is a quarter of the time since its last member.
+/// The longest pause between two translations of a batch with a mistake. The pause is a quarter of
+/// the time since its last member.
 const RETRY_MAX: Duration = Duration::from_secs(30);
 /// Size of the specs of a batch. With their entries, they must fit into one revision.
 const BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -26,7 +27,7 @@ const BYTES_MAX: usize = 16 * 1024 * 1024;
 #[derive(Debug, Default)]
 pub(crate) struct Batches {
     open: BTreeMap<BatchKey, Open>,
-    /// Those that may be complete.
+    /// The batches that may be complete.
     changed: BTreeSet<BatchKey>,
 }
 
@@ -76,7 +77,7 @@ impl Batches {
     }
 
     /// Marks the batches whose statuses are due. Cost: O(held objects).
-    pub(crate) fn pass_second(
+    pub(crate) fn tick(
         &mut self,
         context: Context<'_>,
         holds: &Holds,
@@ -116,7 +117,7 @@ impl Batches {
             let members = holds.members(context, &batch);
             let waiting = members.iter().filter(|key| holds.has(key, &Hold::Batch));
             let live: BTreeMap<_, _> = waiting
-                .map(|key| (key, holds.live_version(context, key)))
+                .map(|key| (key, holds.live_version(context.store, key)))
                 .collect();
             if live.is_empty() {
                 continue;
@@ -181,7 +182,7 @@ impl Batches {
         let mut changes = BTreeMap::<_, BTreeMap<_, _>>::new();
         for key in keys.filter(|key| has_backup && can_be_held(key) && !holds.contains(key)) {
             let (new, old) = (
-                holds.live_version(context, &key),
+                holds.live_version(context.store, &key),
                 context.committed_version(&key),
             );
             let id = new_id(&new, &old);
@@ -202,7 +203,7 @@ impl Batches {
             if is_incomplete && objects.values().all(|(batch, _)| *batch == first) {
                 for (key, (_, new)) in objects {
                     self.note_member(context, holds, &key, &new);
-                    holds.hold(&key, context.store.served_spec(&key), None, Hold::Batch);
+                    holds.hold(&key, context.store.spec_to_commit(&key), None, Hold::Batch);
                     held.push(key);
                 }
             }
@@ -251,7 +252,8 @@ pub(crate) fn reopened_by(
     }
 }
 
-/// Why the members of a batch cannot be served yet. `sizes` has the size that each waiting one states.
+/// Why the members of a batch cannot be served yet. `sizes` has the size that each waiting one
+/// states.
 fn incompleteness(
     context: Context<'_>,
     holds: &Holds,
@@ -280,7 +282,7 @@ fn incompleteness(
     }
     let bytes: usize = members
         .iter()
-        .filter_map(|key| Some(holds.live_spec(context, key)?.len()))
+        .filter_map(|key| Some(holds.live_spec(context.store, key)?.len()))
         .sum();
     (bytes > BYTES_MAX)
         .then(|| format!("it has {bytes} bytes, and the maximum is {BYTES_MAX}; split it"))

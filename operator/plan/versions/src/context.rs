@@ -1,4 +1,4 @@
-//! What the decisions of a leader read, but never change.
+//! The inputs that the decisions of a leader read, but never change.
 
 use std::time::Duration;
 
@@ -53,7 +53,8 @@ impl<'a> Context<'a> {
         self.index.tenant_of(&key.namespace)
     }
 
-    /// Whether two versions of an object treat requests equally. Labels matter only where a policy can select the object.
+    /// Whether two versions of an object treat requests equally. Labels matter only where a policy
+    /// can select the object.
     pub(crate) fn has_same_effect(&self, key: &ObjectKey, old: &Version, new: &Version) -> bool {
         old.is_like(new) && (old.labels() == new.labels() || !self.index.has_selectors_for(key))
     }

@@ -1,6 +1,7 @@
 //! Tells cheaply which changes can concern an object whose live version is not served.
 //!
-//! It selects the objects to compare, the suspects of a loss, and the objects that a failed trial takes back.
+//! A footprint selects the objects to compare, the suspects of a loss, and the objects that a
+//! failed trial takes back.
 
 mod related;
 
@@ -20,11 +21,13 @@ use crate::holds::Holds;
 
 #[derive(Debug, Default)]
 pub(crate) struct Footprint {
-    /// Its Namespace, parents, Gateways, targets, backends and RouteFilters, in any version.
+    /// The object's Namespace, parents, Gateways, targets, backends and RouteFilters, in any
+    /// version.
     pub(crate) references: BTreeSet<ObjectKey>,
     /// The requests of a route or an Ingress, in any version.
     pub(crate) areas: Areas,
-    /// Whether it is a route without a policy, whose live version has no filter. Only its surroundings can restrict its requests then.
+    /// Whether it is a route without a policy, whose live version has no filter. Only its
+    /// surroundings can restrict its requests then.
     is_plain: bool,
 }
 
@@ -33,7 +36,7 @@ pub(crate) struct Footprint {
 pub(crate) struct Footprints {
     all: BTreeMap<ObjectKey, Footprint>,
     by_reference: Multimap<ObjectKey, ObjectKey>,
-    /// The same for the objects that are not plain.
+    /// As `by_reference`, for the objects that are not plain.
     restricted_by_reference: Multimap<ObjectKey, ObjectKey>,
     /// The policies on a GatewayClass or a Tenant.
     above_gateways: BTreeSet<ObjectKey>,
@@ -49,7 +52,7 @@ impl Footprint {
             ..
         } = context;
         let (live, served) = (
-            holds.live_version(context, key),
+            holds.live_version(context.store, key),
             Version::of(served.as_deref()),
         );
         let mut footprint = Self::of_specs(key, &live, &served);
@@ -100,7 +103,8 @@ impl Footprint {
             );
             footprint.references.insert(all);
         }
-        // A policy also restricts the requests of a dropped rule of its route, which any held route of that Gateway can have.
+        // A policy also restricts the requests of a dropped rule of its route, which any held route
+        // of that Gateway can have.
         let targets = footprint.references.iter().filter_map(RouteKey::of);
         let parents = targets
             .filter_map(|route| translation.route_status(&route))

@@ -14,7 +14,7 @@ use self::queues::Queues;
 use crate::batch_members::BatchMembers;
 use crate::committed::Spec;
 use crate::context::Context;
-use crate::store::{NAMESPACE_BYTES_MAX, Switch};
+use crate::store::{NAMESPACE_BYTES_MAX, Store, Switch};
 
 /// The live version of an object, and why it is not committed.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(crate) struct Held {
 pub(crate) enum Hold {
     /// Other members of its batch are missing.
     Batch,
-    /// It waits for the next trial of its tenant.
+    /// The object waits for the next trial of its tenant.
     Queued,
     /// The index has the live version, and one shard serves it.
     Trial,
@@ -105,15 +105,15 @@ impl Holds {
     }
 
     /// The newest spec of any object, held or not.
-    pub(crate) fn live_spec(&self, context: Context<'_>, key: &ObjectKey) -> Spec {
+    pub(crate) fn live_spec(&self, store: &Store, key: &ObjectKey) -> Spec {
         match self.held.get(key) {
             Some(held) => held.live.clone(),
-            None => context.store.served_spec(key),
+            None => store.spec_to_commit(key),
         }
     }
 
-    pub(crate) fn live_version(&self, context: Context<'_>, key: &ObjectKey) -> Version {
-        Version::of(self.live_spec(context, key).as_deref())
+    pub(crate) fn live_version(&self, store: &Store, key: &ObjectKey) -> Version {
+        Version::of(self.live_spec(store, key).as_deref())
     }
 
     /// The objects that a Rollback pins. Cost: O(held objects).
@@ -255,7 +255,7 @@ impl Holds {
     }
 
     /// Records why the hold of an object has ended, or with `None` that a newer version has come.
-    pub(crate) fn set_end(&mut self, key: &ObjectKey, text: Option<Arc<str>>) {
+    pub(crate) fn set_end_message(&mut self, key: &ObjectKey, text: Option<Arc<str>>) {
         match text {
             Some(text) => self.ended.insert(key.clone(), text),
             None => self.ended.remove(key),

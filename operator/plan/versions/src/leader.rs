@@ -36,7 +36,7 @@ use crate::batches::Batches;
 use crate::committed::committed_spec;
 use crate::context::{Clock, Context};
 use crate::holds::{Hold, Holds};
-use crate::review::{Judge, Occasion, Review, Violation};
+use crate::review::{Comparer, Occasion, Review, Violation};
 use crate::rollbacks::Rollbacks;
 use crate::stages::Stages;
 use crate::store::{Scope, Store, Switch, Translated, fallbacks};
@@ -60,13 +60,13 @@ impl Leader {
         self.clock = clock;
     }
 
-    pub(crate) fn judge<'a>(
+    pub(crate) fn comparer<'a>(
         &'a self,
         store: &'a Store,
         committed: &'a RoutingSnapshot,
-    ) -> Judge<'a> {
+    ) -> Comparer<'a> {
         self.review
-            .judge(Context::new(committed, store, self.clock), &self.holds)
+            .comparer(Context::new(committed, store, self.clock), &self.holds)
     }
 
     pub(crate) fn object_above(&self, level: Level) -> Option<&ObjectKey> {
@@ -77,6 +77,8 @@ impl Leader {
             .filter(|_| level < Level::HISTORY)
     }
 
+    /// Translates, after removing the fallbacks that are newer than the served version of a held
+    /// route.
     pub(crate) fn translate(&self, store: &mut Store, scope: Scope) -> Translated {
         if !self.holds.all().is_empty() {
             store.reset_fallbacks(|key| self.holds.contains(key), Vec::new());
@@ -95,7 +97,7 @@ impl Leader {
     }
 
     /// Reviews a translation. `switches` has the versions that it serves without an event.
-    fn conclude(
+    fn review_into_update(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
@@ -166,11 +168,11 @@ impl Leader {
             }
             violations
                 .iter()
-                .for_each(|(key, violation)| self.note_end(key, violation));
+                .for_each(|(key, violation)| self.record_violation(key, violation));
             let (held, falling_back): (BTreeSet<_>, BTreeSet<_>) = violations
                 .into_keys()
                 .partition(|key| self.holds.contains(key));
-            let switches = self.release(context, held);
+            let switches = self.release_with_batch_mates(context, held);
             let routes = falling_back.iter().filter_map(RouteKey::of).collect();
             store.switch(&switches);
             store.end_fallbacks(&routes);
@@ -179,6 +181,8 @@ impl Leader {
             released.extend(switches);
             let context = Context::new(committed, store, self.clock);
             if occasion == Occasion::Reconciliation {
+                // Unlike the reconciliation, this round lists its entries. The caller compares all
+                // entries, so only the review needs them.
                 self.review
                     .note_changes(context, &mut self.holds, &more, Occasion::Events);
                 more.changes.gateways.clear();
@@ -192,7 +196,11 @@ impl Leader {
 
     /// Ends the holds of some objects, and interrupts their trials. The members of a complete batch
     /// go together.
-    fn release(&mut self, context: Context<'_>, keys: BTreeSet<ObjectKey>) -> Vec<Switch> {
+    fn release_with_batch_mates(
+        &mut self,
+        context: Context<'_>,
+        keys: BTreeSet<ObjectKey>,
+    ) -> Vec<Switch> {
         let (incomplete, others) = keys
             .into_iter()
             .partition(|key| self.holds.has(key, &Hold::Batch));
@@ -204,11 +212,11 @@ impl Leader {
     }
 
     /// Records why the review ends a hold, for the statuses of the object and of its Rollback.
-    fn note_end(&mut self, key: &ObjectKey, violation: &Violation) {
+    fn record_violation(&mut self, key: &ObjectKey, violation: &Violation) {
         let Some(held) = self.holds.all().get(key) else {
             return;
         };
-        let event = match &held.hold {
+        let consequence = match &held.hold {
             Hold::Batch => "it has left its batch".to_owned(),
             Hold::Queued | Hold::Trial => "it has skipped its stage".to_owned(),
             Hold::Pinned(Pin::Reverted { .. }) => {
@@ -225,8 +233,9 @@ impl Leader {
         // No later event would remove the note of a deleted object.
         if held.live.is_some() {
             self.holds
-                .set_end(key, Some(format!("{event}: {cause}").into()));
+                .set_end_message(key, Some(format!("{consequence}: {cause}").into()));
         }
+        // The digest stays, so the Rollback is not resolved again, and keeps its other pins.
         if let Some(rollback) = rollback
             && let Some(mut result) = self.rollbacks.result(&rollback).cloned()
         {

@@ -12,9 +12,12 @@
 //! | reason | it serves | module |
 //! |---|---|---|
 //! | the object is rejected, or its file cannot be read | its last valid spec | `store::specs` |
-//! | the same, but no spec is stored, or the API server refuses what the spec refers to | its committed entries | `last_good` |
+//! | such an object has no stored spec, or the API server refuses what the spec refers to | its committed entries | `last_good` |
 //! | rules of a route cannot be served | the last version without such rules | `store::fallbacks` |
 //! | a batch is incomplete, a stage runs, or a pin exists | its committed spec | `leader` |
+//!
+//! A staged edit takes several inputs. `Events` queues it, a `Step` starts its trial, `Reports`
+//! judge it each second, and a later `Step` releases it and commits its spec.
 //!
 //! **Invariants**
 //! - Only this crate changes the index and the translation. Other crates read them.
@@ -47,7 +50,7 @@ pub use context::Clock;
 pub use last_good::{Kept, KeptFacts, pending_facts};
 pub use leader::{HoldReport, Notice, REVERTED};
 pub use rollbacks::{Selection, check_revision};
-pub use stages::{NewStage, ShardsOf};
+pub use stages::ShardsOf;
 pub use store::{ChangedTenants, Environment, References};
 pub use update::{FollowUp, Input, Outcome, Update};
 pub use versions::Versions;

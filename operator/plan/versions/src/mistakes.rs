@@ -1,8 +1,8 @@
 //! Finds the mistakes of a batch or a stage that only its translation shows, such as a missing
 //! Service or a bad expression.
 //!
-//! It translates copies. A trial in the real index could give a host or the room in a quota to
-//! another object, or end a SecurityPolicy.
+//! The search translates copies. A trial in the real index could give a host or the room in a quota
+//! to another object, or end a SecurityPolicy.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub(crate) fn new_in<'a>(
 ) -> BTreeMap<ObjectKey, String> {
     let drafts = keys
         .clone()
-        .filter_map(|key| decode_stored(key, &holds.live_spec(context, key)?));
+        .filter_map(|key| decode_stored(key, &holds.live_spec(context.store, key)?));
     let copies = Drafts::of(context.store.model(), drafts.collect(), Vec::new(), &[]);
     // Objects that were left out would look like mistakes.
     let tried = (!copies.neighbourhood.is_partial).then(|| {
@@ -42,7 +42,7 @@ pub(crate) fn new_in<'a>(
         model
     });
     let found = keys.filter_map(|key| {
-        let live = Some(holds.live_version(context, key)).filter(|live| !live.is_direct())?;
+        let live = Some(holds.live_version(context.store, key)).filter(|live| !live.is_direct())?;
         let message = missing_service(context, key, &live).or_else(|| {
             let tried = tried.as_ref()?;
             let in_status = first_new(context.translation, &tried.translation, key);

@@ -1,7 +1,7 @@
 //! Decides again, before each commit, whether an earlier version may still be served.
 //!
-//! It compares three states: the *committed* entries, the *live* objects, and their *mixture*,
-//! which the commit would serve.
+//! The review compares three states: the *committed* entries, the *live* objects, and their
+//! *mixture*, which the commit would serve.
 //!
 //! | rule | module | exceptions |
 //! |---|---|---|
@@ -9,7 +9,8 @@
 //! | A request that both the committed and the live objects serve is served by the mixture | `continuity` | a pin itself takes the request away; a route of another tenant had the request, and the live version is incomplete or known to be bad |
 //!
 //! So the commit that adds a restriction also ends each hold and each fallback that would keep it
-//! from a request.
+//! from a request. `marks` finds the holds that a change affects, `assessment` translates their
+//! versions, and the two rules name the violations. The leader then releases these objects.
 
 mod accepted;
 mod assessment;
@@ -39,8 +40,8 @@ use crate::store::Translated;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Occasion {
     Events,
-    /// A batch or a Rollback has changed its state.
-    BatchOrRollback,
+    /// A step has switched versions on all shards.
+    Step,
     /// A stage begins or ends. The rules that it removes are those of the canary.
     Stage,
     /// All objects are compared with the committed state, so the changes do not list the rules.
@@ -54,14 +55,14 @@ pub(crate) enum Violation {
     LostRestriction(String),
     /// The comparison cannot rule out such a loss.
     NotCompared,
-    /// It would not serve a request as the committed and the live objects do.
+    /// The mixture would not serve a request as the committed and the live objects do.
     Interruption,
 }
 
 /// The objects whose earlier versions must end, each with the cause.
 pub(crate) type Violations = BTreeMap<ObjectKey, Violation>;
 
-/// What the review knows between two commits.
+/// The state of the review between two commits.
 #[derive(Debug, Default)]
 pub(crate) struct Review {
     footprints: Footprints,
@@ -71,21 +72,22 @@ pub(crate) struct Review {
     pinned_in: BTreeMap<ObjectKey, u64>,
     /// The objects that the next review compares with their live versions.
     marked: BTreeSet<ObjectKey>,
-    /// Whether the next review must look for unserved requests although no entry may show their loss.
+    /// Whether the next review must look for unserved requests although no entry may show their
+    /// loss.
     may_have_lost_requests: bool,
 }
 
 /// Compares versions, and changes nothing.
 #[derive(Clone, Copy)]
-pub(crate) struct Judge<'a> {
+pub(crate) struct Comparer<'a> {
     pub(crate) context: Context<'a>,
     pub(crate) holds: &'a Holds,
     footprints: &'a Footprints,
 }
 
 impl Review {
-    pub(crate) fn judge<'a>(&'a self, context: Context<'a>, holds: &'a Holds) -> Judge<'a> {
-        Judge {
+    pub(crate) fn comparer<'a>(&'a self, context: Context<'a>, holds: &'a Holds) -> Comparer<'a> {
+        Comparer {
             context,
             holds,
             footprints: &self.footprints,
@@ -96,6 +98,15 @@ impl Review {
         &self.footprints
     }
 
+    /// Keeps only the recent changes, which the committed state does not show.
+    pub(crate) fn into_recent_changes(self) -> Self {
+        Self {
+            replaced: self.replaced,
+            pinned_in: self.pinned_in,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn is_due(&self) -> bool {
         !self.marked.is_empty()
     }
@@ -104,7 +115,7 @@ impl Review {
     pub(crate) fn note_rollback(&mut self, rollback: &ObjectKey, has_pins: bool) {
         if has_pins {
             self.pinned_in
-                .insert(rollback.clone(), self.replaced.commit() + 1);
+                .insert(rollback.clone(), self.replaced.commit_number() + 1);
         } else {
             self.pinned_in.remove(rollback);
         }
@@ -140,7 +151,7 @@ impl Review {
         occasion: Occasion,
     ) -> Violations {
         let revived = self
-            .judge(context, holds)
+            .comparer(context, holds)
             .unprotected_revivals(translated, occasion);
         let unchecked = || Violation::LostRestriction("the last check of clients".into());
         let mut found: Violations = revived.into_iter().map(|key| (key, unchecked())).collect();
@@ -166,7 +177,8 @@ impl Review {
             .with_related(context, &marked, |key| self.footprints.get(key));
         subjects.retain(|key| {
             let has_two_versions = holds.contains(key) || context.store.falls_back(key);
-            let footprint = || Footprint::of(context, holds, key, &context.store.served_spec(key));
+            let footprint =
+                || Footprint::of(context, holds, key, &context.store.spec_to_commit(key));
             self.footprints.set(key, has_two_versions.then(footprint));
             has_two_versions
         });
@@ -218,7 +230,7 @@ impl Review {
         let mut group = self
             .footprints
             .with_related(context, subjects, |key| self.footprints.get(key));
-        let mut states = self.judge(context, holds).assess_shards(stages, &group);
+        let mut states = self.comparer(context, holds).assess_shards(stages, &group);
         // Only the translation tells which requests a RouteFilter or a policy affects. A held route
         // can hide the difference there.
         let near = states.differing.iter().flat_map(|(gateway, areas)| {
@@ -228,20 +240,21 @@ impl Review {
         let near: Vec<_> = near.map(|(key, _)| key.clone()).collect();
         if !near.is_empty() {
             group.extend(near);
-            states = self.judge(context, holds).assess_shards(stages, &group);
+            states = self.comparer(context, holds).assess_shards(stages, &group);
         }
         let comparison = states.compare(&states.mixture, None);
         convert_accepted_losses(holds, &group, &comparison);
-        let judge = self.judge(context, holds);
-        let (mut found, mut interrupting) = (judge.culprits(&group, &comparison), BTreeSet::new());
+        let comparer = self.comparer(context, holds);
+        let (mut found, mut interrupting) =
+            (comparer.culprits(&group, &comparison), BTreeSet::new());
         if !comparison.differences.is_empty() {
-            interrupting = self.interrupting(judge, &group, &states);
+            interrupting = self.interrupting(comparer, &group, &states);
         }
         if let Some(canary) = &states.alternative {
             // For a canary, the state of the other shards is the committed one.
             let comparison = states.compare(canary, Some(&states.mixture));
-            found.extend(judge.culprits(&group, &comparison));
-            interrupting.extend(judge.causes_of_interruptions(&group, &comparison, &|_| false));
+            found.extend(comparer.culprits(&group, &comparison));
+            interrupting.extend(comparer.causes_of_interruptions(&group, &comparison, &|_| false));
         }
         for key in interrupting {
             found.entry(key).or_insert(Violation::Interruption);

@@ -13,14 +13,14 @@ use operator_objects::spec::Rollback;
 pub use self::selection::{Selection, check_revision};
 use crate::context::{Clock, Context};
 use crate::holds::Holds;
-use crate::review::Judge;
+use crate::review::Comparer;
 
 /// A Rollback warns this long before it expires, seconds.
 const WARNING_SECONDS: i64 = 15 * 60;
 /// Restrictions and notes in a status.
 const LISTED_MAX: usize = 10;
 
-/// What a leader has decided about each Rollback.
+/// The decisions of a leader about the Rollbacks.
 #[derive(Debug, Default)]
 pub(crate) struct Rollbacks {
     /// A copy of the facts.
@@ -109,14 +109,14 @@ impl Rollbacks {
 
 /// Resolves a Rollback. It has no selection if it is refused.
 pub(crate) fn resolve(
-    judge: Judge<'_>,
+    comparer: Comparer<'_>,
     rollback: &Rollback,
 ) -> (RollbackResult, Option<Selection>) {
-    let (message, selection) = match select(judge, rollback) {
+    let (message, selection) = match select(comparer, rollback) {
         Ok(selection) => (summary(&selection, rollback), Some(selection)),
         Err(message) => (message, None),
     };
-    let digest = digest_of(judge.context.clock, rollback);
+    let digest = digest_of(comparer.context.clock, rollback);
     (
         RollbackResult {
             digest,
@@ -152,12 +152,12 @@ fn digest_of(clock: Clock, rollback @ Rollback { meta, spec }: &Rollback) -> u64
 }
 
 fn select(
-    judge: Judge<'_>,
+    comparer: Comparer<'_>,
     rollback @ Rollback { meta, spec }: &Rollback,
 ) -> Result<Selection, String> {
     let Context {
         committed, clock, ..
-    } = judge.context;
+    } = comparer.context;
     if seconds_left(clock, rollback) <= 0 {
         return Ok(Selection::default());
     }
@@ -183,7 +183,7 @@ fn select(
     let targets = targets.collect::<Result<Vec<_>, String>>()?;
     let revision = Revision(spec.revision.unsigned_abs());
     let selection = Selection::of(
-        judge,
+        comparer,
         revision,
         |namespace| namespace == meta.namespace,
         &targets,

@@ -1,5 +1,6 @@
 //! A *trial* serves the queued changes of one tenant on one shard of each affected Gateway. Users
-//! know it as a stage.
+//! know it as a stage. A [`Stage`] is its fact for one Gateway, and stays until the rollout of that
+//! Gateway has resumed.
 
 mod evidence;
 mod trial;
@@ -28,7 +29,7 @@ pub type ShardsOf<'f, 's> = &'f dyn Fn(&GatewayKey) -> Option<&'s [ShardId]>;
 
 /// A trial without canaries. Only its first plan tells which Gateways it affects.
 #[derive(Debug)]
-pub struct NewStage {
+pub(crate) struct NewTrial {
     tenant: TenantId,
     pub(crate) trial: Trial,
 }
@@ -42,7 +43,8 @@ pub(crate) struct Stages {
     /// Newest first.
     results: VecDeque<StageReport>,
     counts: BTreeMap<StageState, u64>,
-    /// The canaries of interrupted trials. Another one would be a second shard with the same change.
+    /// The canaries of interrupted trials. Another one would be a second shard with the same
+    /// change.
     interrupted: BTreeMap<GatewayKey, ShardId>,
     /// The shards that stop as planned, such as in the drain of a node.
     stopping: BTreeSet<ShardId>,
@@ -101,12 +103,12 @@ impl Stages {
     }
 
     /// Moves the objects that have waited longest from their queues to a new trial.
-    pub(crate) fn next(
+    pub(crate) fn dequeue_trial(
         &self,
         context: Context<'_>,
         holds: &mut Holds,
         footprints: &Footprints,
-    ) -> Option<NewStage> {
+    ) -> Option<NewTrial> {
         let is_free = |tenant: &TenantId, gateways: &BTreeSet<GatewayKey>| {
             !self.running.contains_key(tenant)
                 && !gateways
@@ -125,7 +127,7 @@ impl Stages {
                     .objects()
                     .iter()
                     .for_each(|key| holds.set_hold(key, Hold::Trial));
-                return Some(NewStage { tenant, trial });
+                return Some(NewTrial { tenant, trial });
             }
         }
     }
@@ -135,7 +137,7 @@ impl Stages {
         &mut self,
         context: Context<'_>,
         holds: &mut Holds,
-        NewStage { tenant, mut trial }: NewStage,
+        NewTrial { tenant, mut trial }: NewTrial,
         plan: &Delta,
         shards_of: ShardsOf<'_, '_>,
     ) {
@@ -160,14 +162,15 @@ impl Stages {
             }
             self.set_fact(holds, gateway, Some(stage));
             let changed = evidence::changed(chain, delta, &mut trial.old_backends);
-            let progress = (0, context.clock.now);
+
             trial.gateways.insert(
                 gateway.clone(),
                 Canary {
                     stage,
                     hash: delta.hash,
                     changed,
-                    progress,
+                    reported_seconds: 0,
+                    progressed_at: context.clock.now,
                 },
             );
         }
@@ -186,8 +189,9 @@ impl Stages {
         self.running.insert(tenant, trial);
     }
 
-    /// Of the shards with a fair part of the Gateway's requests, the one with the fewest. A single shard is compared with its own past,
-    /// so a Gateway that has lost its other shards keeps the protection.
+    /// Of the shards with a fair part of the Gateway's requests, the one with the fewest. A single
+    /// shard is compared with its own past, so a Gateway that has lost its other shards keeps the
+    /// protection.
     fn choose_canary(&self, gateway: &GatewayKey, shards: &[ShardId]) -> Option<ShardId> {
         let rate = |shard: &ShardId| {
             let mut rates = self.reports.get(shard)?.gateways.iter();
@@ -235,14 +239,14 @@ impl Stages {
         self.results.push_front(trial.report.clone());
         self.results.truncate(RESULTS_MAX);
         let ended = trial.end(context, holds, footprints);
-        if ended.reverted.is_none() {
+        if ended.withdrawn.is_none() {
             self.resume_rollouts(context.committed, holds);
         }
         Some(ended)
     }
 
-    /// Lets the rollout of Gateways without a trial continue from their newest revision, and removes
-    /// their facts when that is active. Returns whether a fact has changed.
+    /// Lets the rollout of Gateways without a trial continue from their newest revision, and
+    /// removes their facts when that is active. Returns whether a fact has changed.
     pub(crate) fn resume_rollouts(
         &mut self,
         committed: &RoutingSnapshot,
@@ -283,7 +287,7 @@ impl Stages {
     }
 }
 
-/// What happens to running trials.
+/// Verdicts and interruptions.
 impl Stages {
     /// Judges the running trials by the reports of the shards.
     pub(crate) fn judge(
@@ -306,7 +310,9 @@ impl Stages {
         self.stopping = stopping;
     }
 
-    /// Any other commit for a Gateway would wait for the verdict, and it can be a revocation. So it interrupts the trial.
+    /// Records the revision of each new trial, and interrupts a trial whose Gateway has lost its
+    /// canary or has a later commit. That commit would wait for the verdict, and it can be a
+    /// revocation.
     pub(crate) fn note_commits(
         &mut self,
         committed: &RoutingSnapshot,
@@ -348,7 +354,8 @@ impl Stages {
         }
     }
 
-    /// Interrupts the trial of an edited object. Its canary serves the `tried` version until it ends.
+    /// Interrupts the trial of an edited object. Its canary serves the `tried` version until it
+    /// ends.
     pub(crate) fn supersede(&mut self, key: &ObjectKey, tried: &Spec) {
         for trial in self.trials_with(key) {
             trial.superseded.insert(key.clone(), tried.clone());
@@ -394,7 +401,8 @@ fn set_mistakes_aside(context: Context<'_>, holds: &mut Holds, objects: &mut BTr
     }
 }
 
-/// Whether each served rule of a route has only invalid backends, so that holding its change would protect no request.
+/// Whether each served rule of a route has only invalid backends, so that holding its change would
+/// protect no request.
 fn lacks_all_backends(context: Context<'_>, key: &ObjectKey) -> bool {
     let Some(route) = RouteKey::of(key) else {
         return false;

@@ -107,8 +107,9 @@ impl Store {
         self.is_translated
     }
 
-    /// What the next commit stores. In a stage, it is the version of the shards other than the canary.
-    pub(crate) fn served_spec(&self, key: &ObjectKey) -> Spec {
+    /// Returns the spec that the next commit stores. During a trial, the index has the live version
+    /// instead.
+    pub(crate) fn spec_to_commit(&self, key: &ObjectKey) -> Spec {
         self.specs.desired().value(&encode(key)).map(Arc::from)
     }
 
@@ -207,7 +208,7 @@ impl Store {
     ) -> Unreadable<'a> {
         let index = &self.model.index;
         let has_known_state = move |key: &ObjectKey| {
-            is_held(key) || index.stands_in(key) && self.served_spec(key).is_none()
+            is_held(key) || index.stands_in(key) && self.spec_to_commit(key).is_none()
         };
         Unreadable::new(
             committed,

@@ -1,4 +1,4 @@
-//! What goes into [`Versions::apply`](crate::Versions::apply), and what comes out.
+//! The argument and the result of [`Versions::apply`](crate::Versions::apply).
 
 use std::collections::BTreeSet;
 
@@ -9,22 +9,23 @@ use operator_objects::spec::Event;
 use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
-use crate::stages::NewStage;
+use crate::stages::NewTrial;
 use crate::store::{ChangedTenants, References, Translated};
 
-/// Something that has happened to a leader. Inputs can come in any order.
+/// Something that has happened to a leader. Inputs can come in any order: after objects have
+/// changed without an update, events only lead to [`FollowUp::Reconcile`], and no step is taken.
 #[derive(Debug)]
 pub enum Input<'a> {
     /// Objects have changed, or without events only the time and the room of tenants. The routes
-    /// of a large change are left to [`Input::Turn`].
+    /// of a large change are left to [`Input::ContinueLargeChanges`].
     Events {
         /// The changes, in their order.
         events: Vec<Event>,
         /// Whether the source lacks other objects than before.
-        has_other_unread: bool,
+        unread_has_changed: bool,
     },
     /// The large changes get a turn.
-    Turn,
+    ContinueLargeChanges,
     /// All objects must be compared with the committed state. The update lists no entries; the
     /// caller compares the whole translation.
     Reconcile(&'a Unread),
@@ -56,12 +57,13 @@ impl Input<'_> {
     pub fn events(events: Vec<Event>) -> Self {
         Self::Events {
             events,
-            has_other_unread: false,
+            unread_has_changed: false,
         }
     }
 }
 
-/// All that an input has changed. It has passed the review, and can be committed.
+/// All that an input has changed. It has passed the review. Its plan is complete after
+/// [`Versions::finish`](crate::Versions::finish).
 #[derive(Debug, Default)]
 pub struct Update {
     /// Entries, facts and statuses.
@@ -75,10 +77,10 @@ pub struct Update {
     /// Further facts that may have lost their last reference.
     pub unreferenced: BTreeSet<FactKey>,
     /// The specs, pins, stages and fallbacks that must be in the same revision as the entries.
-    pub delta: Delta,
-    /// The stage that tries the entries, for [`Versions::begin_stage`](crate::Versions::begin_stage).
-    pub stage: Option<NewStage>,
-    /// What does not concern the plan.
+    pub(crate) delta: Delta,
+    /// The trial of the entries. The other shards must not get them.
+    pub(crate) trial: Option<NewTrial>,
+    /// The effects that are not part of the plan.
     pub outcome: Outcome,
 }
 
@@ -97,7 +99,7 @@ pub struct Outcome {
     pub reverted: Option<Revision>,
     /// The Secrets and ConfigMaps that the source must read.
     pub references: References,
-    /// What must be planned after the commit.
+    /// The next plan that is due after the commit.
     pub follow_up: FollowUp,
 }
 

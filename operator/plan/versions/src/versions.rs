@@ -15,16 +15,18 @@ use crate::context::Clock;
 use crate::last_good::Kept;
 use crate::leader::{HoldReport, Leader};
 use crate::rollbacks::Selection;
-use crate::stages::{NewStage, ShardsOf};
+use crate::stages::ShardsOf;
 use crate::store::{Environment, References, Scope, Store, authorizers, fallbacks};
-use crate::update::{Input, Update};
+use crate::update::{FollowUp, Input, Update};
 
 /// All objects, each in its served version. One task owns it.
 #[derive(Debug)]
 pub struct Versions {
     store: Store,
-    /// It holds nothing on a follower.
+    /// Empty on a follower.
     leader: Leader,
+    /// Whether objects have changed without an update, and so have passed the holds and the review.
+    needs_reconciliation: bool,
 }
 
 /// Changes.
@@ -34,6 +36,7 @@ impl Versions {
         Self {
             store: Store::new(settings),
             leader: Leader::default(),
+            needs_reconciliation: false,
         }
     }
 
@@ -47,16 +50,26 @@ impl Versions {
         input: Input<'_>,
         shards_of: ShardsOf<'_, '_>,
     ) -> Option<Update> {
+        self.needs_reconciliation &= !matches!(input, Input::Reconcile(_));
+        if self.needs_reconciliation {
+            let Input::Events { events, .. } = input else {
+                return None;
+            };
+            let mut update = Update::default();
+            update.outcome.references = self.follow(events);
+            update.outcome.follow_up = FollowUp::Reconcile;
+            return Some(update);
+        }
         let (store, leader) = (&mut self.store, &mut self.leader);
         let mut update = match input {
             Input::Events {
                 events,
-                has_other_unread,
-            } => leader.receive(store, committed, events, has_other_unread),
-            Input::Turn => leader.continue_large_changes(store, committed),
+                unread_has_changed,
+            } => leader.receive(store, committed, events, unread_has_changed),
+            Input::ContinueLargeChanges => leader.continue_large_changes(store, committed),
             Input::Reconcile(unread) => leader.reconcile(store, committed, unread),
             Input::Reports { reports, stopping } => {
-                leader.pass_second(store, committed, reports, stopping);
+                leader.tick(store, committed, reports, stopping);
                 return None;
             }
             Input::Step => leader.next_step(store, committed, shards_of)?,
@@ -76,26 +89,33 @@ impl Versions {
         Some(update)
     }
 
-    /// Chooses a canary shard for each Gateway in the plan of a new stage, and adds the facts of
-    /// the stage to that plan. Only the plan tells which Gateways and parts change.
-    pub fn begin_stage(
+    /// Adds the specs, pins, stages and fallbacks of an update to its plan. Only the plan tells on
+    /// which Gateways and parts a trial needs a canary shard.
+    pub fn finish(
         &mut self,
         committed: &RoutingSnapshot,
-        stage: NewStage,
+        update: &mut Update,
         plan: &mut Delta,
         shards_of: ShardsOf<'_, '_>,
     ) {
-        self.leader
-            .begin_stage(&mut self.store, committed, stage, plan, shards_of);
+        plan.specs.append(&mut update.delta.specs);
+        plan.facts.ops.append(&mut update.delta.facts.ops);
+        plan.origin.tenants.append(&mut update.delta.origin.tenants);
+        if let Some(trial) = update.trial.take() {
+            self.leader
+                .assign_canaries(&mut self.store, committed, trial, plan, shards_of);
+        }
     }
 
     /// Stores the first objects without translating them.
     pub fn load(&mut self, events: Vec<Event>) {
+        self.needs_reconciliation = true;
         self.store.load(events);
     }
 
     /// Stores and translates changes that this replica does not commit.
     pub fn follow(&mut self, events: Vec<Event>) -> References {
+        self.needs_reconciliation = true;
         self.store.apply(events);
         self.leader.translate(&mut self.store, Scope::Changed);
         self.store.changed_references()
@@ -126,18 +146,19 @@ impl Versions {
     }
 
     /// Takes over what the last leader has admitted, and its fallbacks. Cost: O(committed entries).
-    pub fn restore(&mut self, committed: &RoutingSnapshot) {
+    pub fn restore_admitted(&mut self, committed: &RoutingSnapshot) {
         self.store.restore_admitted(committed);
     }
 
-    /// Takes over the committed format level, the holds, and the last valid versions of objects that are rejected or unread.
+    /// Takes over the committed format level, the holds, and the last valid versions of objects
+    /// that are rejected or unread.
     /// Cost: O(objects).
-    pub fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
+    pub fn restore_holds_and_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
         self.leader.restore(&mut self.store, committed, unread);
     }
 
     /// Translates all Gateways as if the state had these too, because shards serve them from a lost
-    /// one. That holds until the next call, and after [`Versions::restore`].
+    /// one. That holds until the next call, and after [`Versions::restore_admitted`].
     pub fn assume_served(
         &mut self,
         committed: &RoutingSnapshot,
@@ -149,6 +170,7 @@ impl Versions {
 
     /// Discards the state that only a leader needs.
     pub fn stop_leading(&mut self) {
+        self.needs_reconciliation = true;
         self.leader.forget(&mut self.store);
         self.store.stop_leading();
     }
@@ -166,12 +188,12 @@ impl Versions {
         &self.model().index
     }
 
-    /// What the objects were translated to.
+    /// The translation of the objects.
     pub fn translation(&self) -> &Translation {
         &self.model().translation
     }
 
-    /// What the Ingresses were converted to.
+    /// The conversion of the Ingresses.
     pub fn ingresses(&self) -> &Served {
         &self.model().ingresses
     }
@@ -186,7 +208,7 @@ impl Versions {
         self.store.kept()
     }
 
-    /// What Rollbacks in these namespaces would do.
+    /// Returns the effect that Rollbacks in these namespaces would have.
     ///
     /// # Errors
     /// As [`check_revision`](crate::check_revision).
@@ -198,7 +220,7 @@ impl Versions {
         targets: &[ObjectKey],
     ) -> Result<Selection, String> {
         Selection::of(
-            self.leader.judge(&self.store, committed),
+            self.leader.comparer(&self.store, committed),
             revision,
             namespaces,
             targets,
@@ -245,7 +267,8 @@ impl Versions {
         fallbacks::from_backup(self.index(), fact)
     }
 
-    /// Number of objects whose last valid version is not stored, because those of their namespace are too large.
+    /// Number of objects whose last valid version is not stored, because those of their namespace
+    /// are too large.
     pub fn omitted_specs(&self) -> usize {
         self.store.specs().omitted()
     }

@@ -388,7 +388,10 @@ fn a_shadowed_route_gets_its_new_status_with_the_removal_of_its_rival() {
     assert!(world.planner.translation().is_shadowed(&route));
     world.change_fairly(deleted_sites());
     while world.is_busy("team") {
-        let change = world.planner.apply(&world.committed, Input::Turn).unwrap();
+        let change = world
+            .planner
+            .apply(&world.committed, Input::ContinueLargeChanges)
+            .unwrap();
         let is_reported = change.statuses.contains(&route.object());
         assert_eq!(is_reported, !world.is_busy("team"));
     }

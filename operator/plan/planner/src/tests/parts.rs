@@ -276,7 +276,10 @@ impl Site {
     fn finish_large_changes(&mut self) {
         let world = &mut self.world;
         while world.planner.translation().large_changes().len() > 0 {
-            let change = world.planner.apply(&world.committed, Input::Turn).unwrap();
+            let change = world
+                .planner
+                .apply(&world.committed, Input::ContinueLargeChanges)
+                .unwrap();
             world.commit(change.plan);
             world.activate();
         }

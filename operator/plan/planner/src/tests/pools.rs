@@ -490,7 +490,7 @@ fn after_loss(
     world.planner.set_main_sizing(api_pool::Sizing::fixed(2, 2));
     let versions = world.planner.versions_mut();
     versions.load(events(&format!("{CLASS}{manifests}")));
-    versions.restore_specs(&world.committed, &Unread::default());
+    versions.restore_holds_and_specs(&world.committed, &Unread::default());
     let pods = [("internal".into(), ShardId(1001))].into();
     world.commit(world.planner.adopt_pool_numbers(&world.committed, pods));
     if has_planned {

@@ -359,11 +359,44 @@ fn only_a_route_that_gets_requests_of_a_deleted_one_skips_the_stage() {
 }
 
 #[test]
-fn the_rollback_of_another_route_does_not_hide_the_first_half_of_a_move() {
-    let at = |name: &str, path: &str, backend| {
-        let matches = format!("matches: [{{path: {{value: {path}}}}}], backendRefs");
-        route(name, "web", backend).replace("backendRefs", &matches)
+fn a_reconciliation_does_not_hide_the_first_half_of_a_move() {
+    let mut leader = Leader::new(&[&at("shop", "/shop", "v1"), STAGED]);
+    leader.delete(&shop("v1"));
+    leader.0.reconcile(&Unread::default());
+    leader.apply(&at("cart", "/shop", "v2"));
+    assert_eq!(leader.state(), "v2");
+}
+
+#[test]
+fn a_request_that_a_pin_diverts_releases_no_other_route() {
+    let redirect = |seconds| {
+        let filter = format!(
+            "filters: [{{type: RequestRedirect, requestRedirect: {{hostname: a.test}}}}], timeouts: {{request: {seconds}s}}"
+        );
+        route("all", "web", "v1").replace("backendRefs: [{name: v1, port: 80}]", &filter)
     };
+    let mut leader = Leader::new(&[
+        &at("shop", "/shop", "v1"),
+        &at("wiki", "/wiki", "v1"),
+        &redirect(1),
+    ]);
+    let targets = "targets: [{kind: HTTPRoute, name: shop}], force:";
+    let rollback = leader.rollback().replace("force:", targets);
+    leader.apply(&at("shop", "/wiki", "v1"));
+    leader.apply(STAGED);
+    leader.delete(&at("wiki", "/wiki", "v1"));
+    leader.apply(&rollback.replace("false", "true"));
+    leader.apply(&redirect(2));
+    assert_eq!(leader.state(), "v1 Staged Pinned");
+}
+
+fn at(name: &str, path: &str, backend: &str) -> String {
+    let matches = format!("matches: [{{path: {{value: {path}}}}}], backendRefs");
+    route(name, "web", backend).replace("backendRefs", &matches)
+}
+
+#[test]
+fn the_rollback_of_another_route_does_not_hide_the_first_half_of_a_move() {
     let mut leader = Leader::new(&[&at("shop", "/shop", "v1"), &at("wiki", "/wiki", "v1")]);
     let targets = "targets: [{kind: HTTPRoute, name: wiki}], force:";
     let rollback = leader.rollback().replace("force:", targets);
@@ -392,6 +425,23 @@ fn a_new_leader_tries_a_running_stage_again_on_its_canary_and_keeps_a_reverted_o
     leader.0.resync(&Unread::default());
     leader.receive(Vec::new());
     assert_eq!(leader.state(), "v1 Reverted");
+}
+
+#[test]
+fn events_before_the_first_reconciliation_do_not_pass_a_pin() {
+    let mut leader = Leader::new(&[]);
+    let rollback = leader.rollback();
+    leader.apply(&shop("v2"));
+    leader.apply(&rollback);
+    leader.0.planner.stop_leading();
+    let change = leader.0.plan(events(&shop("v2, weight: 2")));
+    assert_eq!(change.plan.delta.gateways, []);
+    assert_eq!(
+        change.outcome.follow_up,
+        operator_versions::FollowUp::Reconcile
+    );
+    leader.0.resync(&Unread::default());
+    assert_eq!(leader.state(), "v1 Pinned");
 }
 
 fn in_batch(manifest: &str) -> String {

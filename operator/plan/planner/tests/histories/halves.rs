@@ -243,3 +243,32 @@ fn a_guest_that_leaves_a_path_ends_a_stage_but_no_batch() {
     stage.take(&stage.deletion_of_object(&api::Kind::HttpRoute.object("visitor", "guest")));
     assert!(!stage.leader.holds(Reason::Staged));
 }
+
+#[test]
+fn a_route_follows_its_own_listener_also_if_that_takes_the_requests_of_a_guest() {
+    let guest = Step::Apply(Manifest::Guest {
+        host: None,
+        path: "/",
+    });
+    let listener = Step::Apply(Manifest::OwnListener("shop.test"));
+    let history = check(&[
+        guest,
+        Step::ApplyInBatch(manifest(on("own", "a"))),
+        listener,
+    ]);
+    assert!(!history.leader.holds(Reason::BatchIncomplete));
+}
+
+#[test]
+fn a_guest_does_not_end_a_stage_with_a_mistake() {
+    let guest = Step::Apply(Manifest::Guest {
+        host: None,
+        path: "/",
+    });
+    let mut history = check(&[guest, STAGED, plain("a", "/billing")]);
+    let rules = [("/", "v2", Extra::None), ("/admin", "missing", Extra::None)];
+    history.take(&Step::Apply(route("z", &rules)));
+    history.take(&history.deletion_of_object(&api::Kind::HttpRoute.object("visitor", "guest")));
+    let holds = history.leader.planner.versions().holds();
+    assert!(holds.is_held(&api::Kind::HttpRoute.object("team", "z")));
+}

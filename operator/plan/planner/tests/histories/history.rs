@@ -129,11 +129,12 @@ impl History {
                     .iter()
                     .all(|answers| is_served(answers, request))
         });
+        let edits_listeners = matches!(
+            step,
+            Step::Apply(Manifest::OwnListener(_) | Manifest::Office { .. })
+        );
         let is_pinned = (self.leader.holds(Reason::Pinned) || self.leader.holds(Reason::Reverted))
-            && !matches!(
-                step,
-                Step::Apply(Manifest::OwnListener(_) | Manifest::Office { .. })
-            );
+            && !edits_listeners;
         let has_new_host_in_batch = self.batch_members > 0
             && (self.leader.holds(Reason::Staged) || self.leader.holds(Reason::BatchIncomplete))
             && self
@@ -142,7 +143,8 @@ impl History {
                 .gateway(&GatewayKey::new("team", INGRESS_HOST))
                 .is_none();
         let has_left_guest = |request: &Request| {
-            earlier[request].backend() == Some("guest")
+            !edits_listeners
+                && earlier[request].backend() == Some("guest")
                 && self.references.written[request].backend() != Some("guest")
         };
         let is_excepted = |request: &Request| {

@@ -107,10 +107,10 @@ impl Leader {
     }
 
     pub(crate) fn receive(&mut self, events: Vec<Event>, unread: Unread) {
-        let has_other_unread = std::mem::replace(&mut self.unread, unread) != self.unread;
+        let unread_has_changed = std::mem::replace(&mut self.unread, unread) != self.unread;
         let input = Input::Events {
             events,
-            has_other_unread,
+            unread_has_changed,
         };
         let change = self.planner.apply(&self.committed, input).unwrap();
         self.commit(change.plan);

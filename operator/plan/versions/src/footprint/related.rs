@@ -25,7 +25,8 @@ impl Footprints {
             || context.store.kept().keeps_entries()
     }
 
-    /// Adds the other objects with two versions that can change what the `subjects` do. `footprint_of` has those of the subjects.
+    /// Adds the other objects with two versions that can change what the `subjects` do.
+    /// `footprint_of` has those of the subjects.
     pub(crate) fn with_related<'a>(
         &'a self,
         context: Context<'_>,
@@ -59,7 +60,8 @@ impl Footprints {
                     .map(|(key, _)| key.clone()),
             );
         }
-        // A wildcard and the hosts below it are different Gateways, and can be in different namespaces of a tenant.
+        // A wildcard and the hosts below it are different Gateways, and can be in different
+        // namespaces of a tenant.
         let ingresses = subjects
             .iter()
             .filter(|key| Kind::of(key) == Some(Kind::Ingress));

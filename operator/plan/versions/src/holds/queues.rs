@@ -19,7 +19,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct Queues {
     by_namespace: BTreeMap<Name, Queue>,
-    /// Those that are in no queue, because they have a new mistake: when it was found, and its text.
+    /// The objects that are in no queue, because they have a new mistake: when it was found, and
+    /// its text.
     mistakes: BTreeMap<ObjectKey, (Duration, String)>,
     /// For how long interrupted trials have served an object without a sign of harm.
     clean_seconds: BTreeMap<ObjectKey, u64>,
@@ -29,7 +30,7 @@ pub(crate) struct Queues {
 #[derive(Debug, Default)]
 struct Queue {
     objects: BTreeSet<ObjectKey>,
-    /// Those that have arrived since the last look.
+    /// The objects that have arrived since the last look.
     new: Vec<ObjectKey>,
     /// The first and the last arrival.
     times: Option<(Duration, Duration)>,

@@ -1,4 +1,4 @@
-//! What the planner and the statuses ask about the committed entries that stay.
+//! Answers the questions of the planner and the statuses about the committed entries that stay.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,8 @@ impl<'a> Kept<'a> {
         self.last_good.gateways.contains(gateway)
     }
 
-    /// Whether the committed rules of a route stay, so that no other version of it can be served. Cost: O(Gateways with kept rules).
+    /// Whether the committed rules of a route stay, so that no other version of it can be served.
+    /// Cost: O(Gateways with kept rules).
     pub fn keeps_route(self, object: &ObjectKey) -> bool {
         RouteKey::of(object).is_some_and(|route| {
             let rules =
@@ -79,7 +80,8 @@ impl<'a> Kept<'a> {
                 .contains(&Kind::Tenant.object("", name))
     }
 
-    /// Whether objects that the source has not read are served in their last valid version, or Ingresses wait for them.
+    /// Whether objects that the source has not read are served in their last valid version, or
+    /// Ingresses wait for them.
     pub fn waits_for_unread(self) -> bool {
         self.index.unread_objects().next().is_some() || self.ingresses.has_waiting()
     }
@@ -93,7 +95,8 @@ impl<'a> Kept<'a> {
                 .any(|(_, entry)| entry.needs_gateway_secret())
     }
 
-    /// The changes for the Gateways whose entries stay: revoked grants, and the restrictions of policies.
+    /// The changes for the Gateways whose entries stay: revoked grants, and the restrictions of
+    /// policies.
     pub fn changes_of_gateways(
         self,
         committed: &'a RoutingSnapshot,
@@ -148,7 +151,8 @@ impl<'a> Kept<'a> {
         routes.len()
     }
 
-    /// Number of a Gateway's routes that cannot be read but are still served, for each listener to which they are attached.
+    /// Number of a Gateway's routes that cannot be read but are still served, for each listener to
+    /// which they are attached.
     pub fn unreadable_routes_of(
         self,
         gateway: &GatewayKey,
@@ -165,7 +169,8 @@ impl<'a> Kept<'a> {
         self.depends_on(object) || self.ingresses.has_waiting() && is_of_ingresses()
     }
 
-    /// Whether these committed entries depend on an object: if it changes, they must be found again. Cost: O(kept rules).
+    /// Whether these committed entries depend on an object: if it changes, they must be found
+    /// again. Cost: O(kept rules).
     fn depends_on(self, object: &ObjectKey) -> bool {
         if !self.keeps_entries() {
             return false;
@@ -220,7 +225,8 @@ impl<'a> Kept<'a> {
         self.last_good.entries.get(gateway).into_iter().flatten()
     }
 
-    /// Removes the kept rules of a route in the commit that has its new rules. A new rule could otherwise uncover an old one.
+    /// Removes the kept rules of a route in the commit that has its new rules. A new rule could
+    /// otherwise uncover an old one.
     pub(crate) fn remove_replaced_rules(self, changes: &mut Changes) {
         for (gateway, kept) in &self.last_good.entries {
             let Some(change) = changes.gateways.get_mut(gateway) else {

@@ -166,7 +166,7 @@ impl Kept<'_> {
             return;
         }
         let is_missing =
-            |policy| self.index.is_derived(&policy) & self.index.extension(&policy).is_none();
+            |policy| self.index.is_derived(&policy) && self.index.extension(&policy).is_none();
         for entry in entries {
             if let (GatewayEntryKey::Listener(key), GatewayEntry::Listener(listener)) = entry
                 && let Some(old) = committed_listener(committed, gateway, key)

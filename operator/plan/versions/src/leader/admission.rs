@@ -28,7 +28,7 @@ impl Leader {
         store: &mut Store,
         committed: &RoutingSnapshot,
         events: Vec<Event>,
-        has_other_unread: bool,
+        unread_has_changed: bool,
     ) -> Update {
         let mut follow_up = follow_up(store.kept(), &events);
         let (mut admitted, mut held, mut deleted) = (
@@ -39,7 +39,7 @@ impl Leader {
         for event in events {
             let (key, context) = (event.key(), Context::new(committed, store, self.clock));
             self.note_event(context, &key, &event);
-            let is_held = match &event {
+            let is_withheld = match &event {
                 Event::Apply(object) => {
                     let meta = object.meta();
                     // An object that is created again has no earlier version, unless a Rollback
@@ -48,16 +48,16 @@ impl Leader {
                         && deleted.remove(&key)
                         && !self.holds.contains(&key);
                     let author = meta.changed_by.as_ref().map(|by| by.manager.clone());
-                    !is_recreated && self.try_hold(context, &key, meta.stored.0.clone(), author)
+                    !is_recreated && self.update_hold(context, &key, meta.stored.0.clone(), author)
                 }
                 Event::Delete(_) => {
                     deleted.insert(key.clone());
-                    self.try_hold(context, &key, None, None)
+                    self.update_hold(context, &key, None, None)
                 }
-                Event::Forget(_) => self.try_hold(context, &key, None, None),
+                Event::Forget(_) => self.update_hold(context, &key, None, None),
                 Event::Reject(_) => false,
             };
-            if is_held {
+            if is_withheld {
                 store.set_read(&key);
                 if store.model().index.rejected(&key).is_some() {
                     self.stages.interrupt_for(&key);
@@ -66,6 +66,7 @@ impl Leader {
             } else {
                 admitted.push(event);
             }
+            // A rejected edit reaches the index, but an earlier hold stays.
             if self.holds.contains(&key) {
                 held.insert(key);
             } else {
@@ -73,9 +74,10 @@ impl Leader {
             }
         }
         store.apply(admitted);
-        let translated = self.translate(store, Scope::Fair);
-        let mut update = self.conclude(store, committed, Occasion::Events, translated, &[]);
-        if has_other_unread && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
+        let translated = self.translate(store, Scope::ChangedUpToLimit);
+        let mut update =
+            self.review_into_update(store, committed, Occasion::Events, translated, &[]);
+        if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
             follow_up = FollowUp::Reconcile;
         }
         (update.outcome.held, update.outcome.follow_up) = (held, follow_up);
@@ -95,19 +97,21 @@ impl Leader {
         self.inputs_changed_at = self.clock.now;
     }
 
-    /// Holds a live version, or returns false if it must be served now.
-    pub(super) fn try_hold(
+    /// Holds a new live version, or ends its hold and returns false. The batch and the trial of the
+    /// replaced version begin again.
+    pub(super) fn update_hold(
         &mut self,
         context: Context<'_>,
         key: &ObjectKey,
         live: Spec,
         author: Option<String>,
     ) -> bool {
-        self.holds.set_end(key, None);
+        self.holds.set_end_message(key, None);
         let may_wait = can_be_held(key)
             && context.has_history()
             && (may_be_member(live.as_deref()) || context.store.is_staged(&key.namespace))
             && !context.store.specs().is_omitted(key);
+        // A direct edit ends here.
         if !may_wait && !self.holds.contains(key) {
             return false;
         }
@@ -130,8 +134,9 @@ impl Leader {
             self.stages.supersede(key, &old.live);
         }
         self.batches.note_member(context, &self.holds, key, &new);
-        hold.map(|hold| self.holds.hold(key, live, author, hold))
-            .is_some()
+        let Some(hold) = hold else { return false };
+        self.holds.hold(key, live, author, hold);
+        true
     }
 
     /// The batch or the stage for which a new live version waits.

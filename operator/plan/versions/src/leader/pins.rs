@@ -25,7 +25,7 @@ impl Leader {
         let (result, selection) = match context.index.rollbacks().get(key) {
             Some(rollback) => {
                 let (result, selection) =
-                    rollbacks::resolve(self.review.judge(context, &self.holds), rollback);
+                    rollbacks::resolve(self.review.comparer(context, &self.holds), rollback);
                 (Some(result), selection)
             }
             None => (None, Some(Selection::default())),
@@ -33,6 +33,7 @@ impl Leader {
         // A refused Rollback keeps the pins of its earlier spec.
         let switches = selection.map(|selection| self.repin(context, key, selection));
         self.rollbacks.set_result(&mut self.holds, key, result);
+        // The caller writes this status after the commit; see `Outcome::rollback`.
         self.holds.changed_statuses().remove(key);
         switches.unwrap_or_default()
     }
@@ -63,7 +64,7 @@ impl Leader {
                 && key != rollback
                 && is_accepted
                 && let (_, Some(mut selection)) =
-                    rollbacks::resolve(self.review.judge(context, &self.holds), other)
+                    rollbacks::resolve(self.review.comparer(context, &self.holds), other)
             {
                 selection.earlier.retain(|key, _| unpinned.remove(key));
                 if !selection.earlier.is_empty() {
@@ -73,10 +74,11 @@ impl Leader {
             }
         }
         for key in unpinned {
-            let released = self.holds.release(&key);
-            switches.extend(released.filter(|live| {
-                !self.try_hold(context, &key, live.spec.clone(), live.author.clone())
-            }));
+            if let Some(live) = self.holds.release(&key)
+                && !self.update_hold(context, &key, live.spec.clone(), live.author.clone())
+            {
+                switches.push(live);
+            }
         }
         switches
     }
@@ -89,7 +91,7 @@ impl Leader {
     ) -> Vec<Switch> {
         let mut switches = Vec::new();
         for (key, spec) in selection.earlier {
-            let live = self.holds.live_spec(context, &key);
+            let live = self.holds.live_spec(context.store, &key);
             let pin = Pin::Rollback {
                 name: rollback.name.to_string(),
                 accepted: selection.accepted.for_pin(&key),
@@ -125,7 +127,7 @@ impl Leader {
         // A shard that cannot read an active entry must not take it from the others.
         let is_active = chain.tip_value(&entry) == chain.entries().value(&entry);
         let can_revert =
-            can_be_held(&key) && self.holds.live_spec(context, &key).is_some() && !is_active;
+            can_be_held(&key) && self.holds.live_spec(context.store, &key).is_some() && !is_active;
         if !can_revert || self.stages.fail_for(&key, cause) || self.holds.contains(&key) {
             return None;
         }
@@ -151,9 +153,9 @@ impl Leader {
         let versions = switches
             .iter()
             .map(|switch| (switch.key.clone(), switch.spec.clone()));
-        let judge = self.review.judge(context, &self.holds);
+        let comparer = self.review.comparer(context, &self.holds);
         if is_served_unchanged
-            || !judge
+            || !comparer
                 .losses_with(&versions.collect(), None)
                 .lines
                 .is_empty()
@@ -162,12 +164,12 @@ impl Leader {
         }
         for Switch { key, .. } in &switches {
             let (digest, cause) = (
-                self.holds.live_version(context, key).digest(),
+                self.holds.live_version(context.store, key).digest(),
                 cause.to_owned(),
             );
             let hold = Hold::Pinned(Pin::Reverted { digest, cause });
-            self.holds.hold(key, store.served_spec(key), None, hold);
+            self.holds.hold(key, store.spec_to_commit(key), None, hold);
         }
-        Some(self.step(store, committed, &switches, "refused object reverted"))
+        Some(self.switch_on_all_shards(store, committed, &switches, "refused object reverted"))
     }
 }

@@ -1,4 +1,4 @@
-//! What statuses, metrics and `shardway rollout` say about held objects.
+//! Describes the held objects for statuses, metrics and `shardway rollout`.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,8 @@ impl Leader {
 }
 
 impl<'a> HoldReport<'a> {
-    /// Whether the live version of an object is not committed, because of a batch, a stage or a pin.
+    /// Whether the live version of an object is not committed, because of a batch, a stage or a
+    /// pin.
     pub fn is_held(self, key: &ObjectKey) -> bool {
         self.leader.holds.contains(key)
     }
@@ -193,13 +194,7 @@ impl<'a> HoldReport<'a> {
                 let notice = self.rollback_notice(&Kind::Rollback.object(&key.namespace, name));
                 notice.is_some_and(|(notice, _)| notice.is_problem)
             }
-            Pin::Reverted { digest, .. } => {
-                let live = holds
-                    .all()
-                    .get(key)
-                    .map_or_else(|| self.store.served_spec(key), |held| held.live.clone());
-                Version::of(live.as_deref()).digest() == *digest
-            }
+            Pin::Reverted { digest, .. } => holds.live_version(self.store, key).digest() == *digest,
         };
         applies && !holds.is_pinned(key)
     }

@@ -10,7 +10,7 @@ use super::Leader;
 use crate::context::Context;
 use crate::holds::Hold;
 use crate::review::Occasion;
-use crate::stages::{EndedTrial, NewStage, ShardsOf};
+use crate::stages::{EndedTrial, NewTrial, ShardsOf};
 use crate::store::{Scope, Store, Switch};
 use crate::update::Update;
 
@@ -24,11 +24,11 @@ impl Leader {
         committed: &RoutingSnapshot,
     ) -> Update {
         let translated = self.translate(store, Scope::Turn);
-        self.conclude(store, committed, Occasion::Events, translated, &[])
+        self.review_into_update(store, committed, Occasion::Events, translated, &[])
     }
 
     /// Judges the trials, and finds the batches and Rollbacks whose time has come.
-    pub(crate) fn pass_second(
+    pub(crate) fn tick(
         &mut self,
         store: &Store,
         committed: &RoutingSnapshot,
@@ -38,7 +38,7 @@ impl Leader {
         let context = Context::new(committed, store, self.clock);
         self.rollbacks.check_again();
         self.batches
-            .pass_second(context, &self.holds, self.inputs_changed_at);
+            .tick(context, &self.holds, self.inputs_changed_at);
         self.holds
             .queues_mut()
             .retry_mistakes(self.clock.now, self.inputs_changed_at);
@@ -57,25 +57,26 @@ impl Leader {
         let (holds, footprints) = (&mut self.holds, self.review.footprints());
         self.stages.note_commits(committed, holds, shards_of);
         if let Some(ended) = self.stages.end_next(context, holds, footprints) {
-            Some(self.end_stage(store, committed, ended))
+            Some(self.end_trial(store, committed, ended))
         } else if self.stages.resume_rollouts(committed, holds) {
-            Some(self.step(store, committed, &[], "stage ended"))
+            Some(self.switch_on_all_shards(store, committed, &[], "rollout resumed"))
         } else if let Some(rollback) = self.rollbacks.next_changed(context, holds) {
             let switches = self.resolve_rollback(context, &rollback);
-            let mut update = self.step(store, committed, &switches, "Rollback changed");
+            let mut update =
+                self.switch_on_all_shards(store, committed, &switches, "Rollback changed");
             update.outcome.rollback = Some(rollback);
             Some(update)
         } else if let Some(switches) = self.batches.release_next(context, holds) {
-            Some(self.step(store, committed, &switches, "batch complete"))
-        } else if let Some(stage) = self.stages.next(context, holds, footprints) {
+            Some(self.switch_on_all_shards(store, committed, &switches, "batch complete"))
+        } else if let Some(stage) = self.stages.dequeue_trial(context, holds, footprints) {
             let objects = stage.trial.objects().iter();
             let switches: Vec<_> = objects
-                .map(|key| Switch::to(key, holds.live_spec(context, key)))
+                .map(|key| Switch::to(key, holds.live_spec(context.store, key)))
                 .collect();
-            Some(self.start_stage(store, committed, stage, &switches))
+            Some(self.translate_trial(store, committed, stage, &switches))
         } else {
             let is_due = holds.has_unwritten_changes() || self.review.is_due();
-            is_due.then(|| self.step(store, committed, &[], "pins changed"))
+            is_due.then(|| self.switch_on_all_shards(store, committed, &[], "pins changed"))
         }
     }
 
@@ -92,13 +93,15 @@ impl Leader {
                     .version()
                     .has_same_requests(&context.committed_version(key))
         });
-        let switches = self.release(context, moved.map(|(key, _)| key.clone()).collect());
-        (!switches.is_empty())
-            .then(|| self.step(store, committed, &switches, "changes since the old copy"))
+        let switches =
+            self.release_with_batch_mates(context, moved.map(|(key, _)| key.clone()).collect());
+        (!switches.is_empty()).then(|| {
+            self.switch_on_all_shards(store, committed, &switches, "changes since the old copy")
+        })
     }
 
     /// Serves other versions on all shards.
-    pub(super) fn step(
+    pub(super) fn switch_on_all_shards(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
@@ -106,13 +109,13 @@ impl Leader {
         description: &'static str,
     ) -> Update {
         store.switch(switches);
-        let mut update = self.conclude_step(store, committed, Occasion::BatchOrRollback, switches);
+        let mut update = self.translate_and_review(store, committed, Occasion::Step, switches);
         update.outcome.description = description;
         update
     }
 
     /// Translates and reviews the versions to which the store has switched.
-    fn conclude_step(
+    fn translate_and_review(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
@@ -120,24 +123,26 @@ impl Leader {
         switches: &[Switch],
     ) -> Update {
         let translated = self.translate(store, Scope::Changed);
+        // During a trial, the index and the entries have the live version, but the stored spec
+        // stays the committed one. So a new leader finds the object held.
         for Switch { key, .. } in switches {
             if self.holds.has(key, &Hold::Trial) {
                 store.keep_committed_spec(committed, key);
             }
         }
-        self.conclude(store, committed, occasion, translated, switches)
+        self.review_into_update(store, committed, occasion, translated, switches)
     }
 
-    fn start_stage(
+    fn translate_trial(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
-        mut stage: NewStage,
+        mut stage: NewTrial,
         switches: &[Switch],
     ) -> Update {
         let large_changes = store.model().translation.large_changes().len();
         store.switch(switches);
-        let mut update = self.conclude_step(store, committed, Occasion::Stage, switches);
+        let mut update = self.translate_and_review(store, committed, Occasion::Stage, switches);
         // The other shards must not wait for what the review has released, or for a large change
         // that this step has ended.
         if !update.outcome.switched.is_empty()
@@ -146,15 +151,15 @@ impl Leader {
             stage.trial.interrupt("another object cannot wait");
         }
         name_tried_objects(&mut update, switches, "stage: started");
-        (update.stage, update.outcome.description) = (Some(stage), "stage");
+        (update.trial, update.outcome.description) = (Some(stage), "stage");
         update
     }
 
-    pub(crate) fn begin_stage(
+    pub(crate) fn assign_canaries(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
-        stage: NewStage,
+        stage: NewTrial,
         plan: &mut Delta,
         shards_of: ShardsOf<'_, '_>,
     ) {
@@ -165,7 +170,7 @@ impl Leader {
         self.holds.write_facts(committed, plan);
     }
 
-    fn end_stage(
+    fn end_trial(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
@@ -176,7 +181,8 @@ impl Leader {
         }
         store.switch(&ended.switches);
         store.reset_fallbacks(|key| self.holds.contains(key), ended.fallbacks);
-        let mut update = self.conclude_step(store, committed, Occasion::Stage, &ended.switches);
+        let mut update =
+            self.translate_and_review(store, committed, Occasion::Stage, &ended.switches);
         store.keep_backends(committed, self.stages.old_backends());
         update.unreferenced = ended
             .old_backends
@@ -184,9 +190,9 @@ impl Leader {
             .map(FactKey::Backend)
             .collect();
         update.outcome.description = "stage passed";
-        if ended.reverted.is_some() {
+        if ended.withdrawn.is_some() {
             name_tried_objects(&mut update, &ended.switches, "stage: reverted");
-            (update.outcome.reverted, update.outcome.description) = (ended.reverted, REVERTED);
+            (update.outcome.reverted, update.outcome.description) = (ended.withdrawn, REVERTED);
         }
         update
     }

@@ -57,7 +57,9 @@ impl Leader {
         committed: &RoutingSnapshot,
         unread: &Unread,
     ) {
+        let review = std::mem::take(&mut self.review);
         self.forget(store);
+        self.review = review.into_recent_changes();
         store.restore_specs(committed, unread);
         self.restore_facts(store, committed, unread);
         let context = Context::new(committed, store, self.clock);
@@ -71,7 +73,9 @@ impl Leader {
             store.specs().differs(committed, key)
                 || !unread.contains(key) && context.index.rejected(key).is_none()
         });
-        keys.retain(|key| self.try_hold(context, key, self.holds.live_spec(context, key), None));
+        for key in &keys {
+            self.update_hold(context, key, self.holds.live_spec(context.store, key), None);
+        }
         if committed.level() >= Level::HISTORY && !context.has_history() {
             keys.extend(
                 self.batches
@@ -128,7 +132,8 @@ impl Leader {
     }
 }
 
-/// The live version of a pinned object: what this replica has read, or else what the last leader has `stored`.
+/// The live version of a pinned object: what this replica has read, or else what the last leader
+/// has `stored`.
 fn live_spec_of_pin(
     store: &mut Store,
     committed: &RoutingSnapshot,
@@ -137,7 +142,7 @@ fn live_spec_of_pin(
     pin: &Pin,
     stored: Option<LiveSpec>,
 ) -> Spec {
-    let (own, index) = (store.served_spec(key), &store.model().index);
+    let (own, index) = (store.spec_to_commit(key), &store.model().index);
     let rejected = index.rejected(key);
     let is_unread = rejected.is_none()
         && unread.contains(key)

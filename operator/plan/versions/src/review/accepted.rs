@@ -8,12 +8,12 @@ use operator_effects::Comparison;
 
 use crate::holds::{Hold, Holds};
 
-/// It marks a list of digests of losses. Pins of 0.2.0 have digests of sentences instead.
+/// Marks a list of digests of losses. Pins of 0.2.0 have digests of sentences instead.
 const MARK: u64 = 0;
 /// Stands for all requests that could not be compared.
 pub(super) const UNKNOWN_LOSS: u64 = 1;
 
-/// It marks a list that also covers answers of the shard and changed inputs. Each new pin has it.
+/// Marks a list that also covers answers of the shard and changed inputs. Each new pin has it.
 const COMPLETE_MARK: u64 = 2;
 
 /// The pin of an object, if an earlier release has written it and no review has compared it since.
@@ -43,7 +43,7 @@ pub(crate) struct Accepted {
     /// By each route or Ingress that has the requests in either state.
     by_route: BTreeMap<ObjectKey, BTreeSet<u64>>,
     all: BTreeSet<u64>,
-    /// Those that the pins of earlier releases do not list.
+    /// The losses that the pins of earlier releases do not list.
     new_since_level_4: BTreeSet<u64>,
     has_unknown: bool,
 }
@@ -87,7 +87,8 @@ impl Accepted {
         accepted
     }
 
-    /// The list for the pin of one object. An object that no loss names can have caused any of them, unless it is a route.
+    /// The list for the pin of one object. An object that no loss names can have caused any of
+    /// them, unless it is a route.
     pub(crate) fn for_pin(&self, key: &ObjectKey) -> Vec<u64> {
         let own = self
             .by_route
@@ -98,8 +99,8 @@ impl Accepted {
         digests.chain([MARK, COMPLETE_MARK]).collect()
     }
 
-    /// The list for a pin of an earlier release. It keeps the old digests, because a replica of that
-    /// release can lead again during the upgrade.
+    /// The list for a pin of an earlier release. It keeps the old digests, because a replica of
+    /// that release can lead again during the upgrade.
     pub(super) fn converted(&self, key: &ObjectKey, old: Vec<u64>) -> Vec<u64> {
         // A forced pin of 0.2.0 has accepted all its losses: a further one would have ended it.
         let has_sentences = !old.is_empty() && !old.contains(&MARK);

@@ -1,6 +1,8 @@
-//! Translates the live and the served versions of some objects, so that `operator-effects` can compare them.
+//! Translates the live and the served versions of some objects, so that `operator-effects` can
+//! compare them.
 //!
-//! Only the objects and what they need are translated again. The rules around them are taken from the real translation.
+//! Only the objects and what they need are translated again. The rules around them are taken from
+//! the real translation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +13,7 @@ use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Sub
 use operator_neighbourhood::{Neighbourhood, Replacements};
 use operator_translate::FilterMistakes;
 
-use super::Judge;
+use super::Comparer;
 use super::missing_filters::KnownFilters;
 use crate::committed::{Spec, decode_stored};
 use crate::holds::Hold;
@@ -26,8 +28,8 @@ pub(crate) type VersionSet = BTreeMap<ObjectKey, Spec>;
 
 /// Some translated states that differ in the same objects.
 pub(super) struct Assessment {
-    /// What the user has meant. Its restrictions must hold.
-    pub(super) reference: State,
+    /// The objects as the user has meant them. Their restrictions must hold.
+    pub(super) live: State,
     /// The held versions among the live ones.
     pub(super) mixture: State,
     /// Another mixture, such as that of a canary.
@@ -39,9 +41,10 @@ pub(super) struct Assessment {
 }
 
 impl Assessment {
-    /// Compares the reference with another state.
+    /// Compares the live state, which is `before` in each difference, with another one. `third` is
+    /// the committed state, or another baseline.
     pub(super) fn compare(&self, after: &State, third: Option<&State>) -> Comparison {
-        let before = &self.reference;
+        let before = &self.live;
         let mut comparison = Subject {
             third,
             ..Subject::new(before, after)
@@ -94,8 +97,8 @@ pub(super) fn active_entries(
     near.collect()
 }
 
-/// A widened match takes more requests than its author has meant, and so hides the restrictions of the rules behind it. `None` without
-/// such matches.
+/// A widened match takes more requests than its author has meant, and so hides the restrictions of
+/// the rules behind it. `None` without such matches.
 fn without_widened_matches(state: &State) -> Option<State> {
     // The conditions of gRPC refer to the positions of matches.
     let is_widened = |rule: &RuleSpec| !rule.widened.is_empty() && rule.grpc.is_empty();
@@ -118,7 +121,7 @@ fn without_widened_matches(state: &State) -> Option<State> {
     Some(certain)
 }
 
-impl Judge<'_> {
+impl Comparer<'_> {
     /// Translates the live state, that of most shards, and that of a canary if it is a third one.
     pub(super) fn assess_shards(&self, stages: &Stages, group: &BTreeSet<ObjectKey>) -> Assessment {
         let [live, served] = self.versions_of(group);
@@ -145,12 +148,12 @@ impl Judge<'_> {
         let live = held
             .clone()
             .map(|(key, held)| (key.clone(), held.live.clone()));
-        let served = held.map(|(key, _)| (key.clone(), self.context.store.served_spec(key)));
+        let served = held.map(|(key, _)| (key.clone(), self.context.store.spec_to_commit(key)));
         [live.collect(), served.collect()]
     }
 
-    /// Translates the `subjects` with the versions of each state. Other objects among these versions
-    /// count only if the subjects need them.
+    /// Translates the `subjects` with the versions of each state. Other objects among these
+    /// versions count only if the subjects need them.
     pub(super) fn assess(
         &self,
         subjects: &BTreeSet<ObjectKey>,
@@ -172,7 +175,8 @@ impl Judge<'_> {
         let copies =
             Neighbourhood::around(model, &sides.iter().collect::<Vec<_>>(), subjects.clone());
         let translate = |(position, side)| {
-            // The reference is what the user has meant: no fallback, and a rule with a mistake keeps its requests.
+            // The reference is what the user has meant: no fallback, and a rule with a mistake
+            // keeps its requests.
             let is_reference = position == 0;
             let settings = operator_translate::Settings {
                 keeps_dropped_rules: is_reference,
@@ -247,7 +251,7 @@ impl Judge<'_> {
         model.set_host_owners(&mut states);
         let mut states = states.into_iter();
         Assessment {
-            reference: states.next().unwrap_or_default(),
+            live: states.next().unwrap_or_default(),
             mixture: states.next().unwrap_or_default(),
             alternative: states.next(),
             differing: all_areas,
@@ -255,8 +259,8 @@ impl Judge<'_> {
         }
     }
 
-    /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of the Gateway), but only those with
-    /// the hosts are decoded.
+    /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of
+    /// the Gateway), but only those with the hosts are decoded.
     fn neighbours(
         &self,
         gateway: &GatewayKey,

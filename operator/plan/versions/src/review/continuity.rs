@@ -1,33 +1,35 @@
 //! The second rule: the mixture serves each request that the committed and the live objects serve.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{Kind, ObjectKey, RouteKey};
+use api::{Kind, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::{GatewayEntryKey, encode};
 use operator_effects::{Areas, Comparison, Difference, Interruption, Outcome, State, Subject};
 
 use super::assessment::{Assessment, active_entries};
-use super::{Judge, Review};
+use super::{Comparer, Review};
 use crate::holds::Hold;
+use crate::mistakes;
 
 impl Review {
     /// The objects whose earlier versions violate the rule.
     pub(super) fn interrupting(
         &self,
-        judge: Judge<'_>,
+        comparer: Comparer<'_>,
         group: &BTreeSet<ObjectKey>,
         states: &Assessment,
     ) -> BTreeSet<ObjectKey> {
-        let (live, mixture) = (&states.reference, &states.mixture);
+        let (live, mixture) = (&states.live, &states.mixture);
         let causes = |committed: &State, may_end_pin: &dyn Fn(&ObjectKey) -> bool| {
             let subject = Subject {
                 third: Some(committed),
                 ..Subject::new(live, mixture)
             };
-            judge.causes_of_interruptions(group, &subject.compare(), may_end_pin)
+            comparer.causes_of_interruptions(group, &subject.compare(), may_end_pin)
         };
         let pinned_in = |key: &ObjectKey| {
-            let rollback = judge.holds.of(key).and_then(|hold| hold.rollback(key));
+            let rollback = comparer.holds.of(key).and_then(|hold| hold.rollback(key));
             rollback
                 .and_then(|rollback| self.pinned_in.get(&rollback).copied())
                 .unwrap_or(0)
@@ -48,7 +50,7 @@ impl Review {
                 .map(|(gateway, areas)| {
                     (
                         gateway.clone(),
-                        active_entries(judge.context.committed, gateway, areas),
+                        active_entries(comparer.context.committed, gateway, areas),
                     )
                 })
                 .collect();
@@ -57,7 +59,7 @@ impl Review {
             found.extend(
                 group
                     .iter()
-                    .filter(|key| judge.has_lost_parent(key, states))
+                    .filter(|key| comparer.has_lost_parent(key, states))
                     .cloned(),
             );
         }
@@ -65,7 +67,7 @@ impl Review {
     }
 }
 
-impl Judge<'_> {
+impl Comparer<'_> {
     /// Whether a staged route has served requests, and now has rules only in its live version. Its
     /// clients follow it to another address or port, so no single request shows the interruption.
     fn has_lost_parent(&self, key: &ObjectKey, states: &Assessment) -> bool {
@@ -78,7 +80,7 @@ impl Judge<'_> {
         let mut parents = parents
             .iter()
             .filter_map(|parent| self.context.committed.whole(parent));
-        has_rule(&states.reference)
+        has_rule(&states.live)
             && !has_rule(&states.mixture)
             && parents.any(|parent| parent.entries().value(&encode(&first)).is_some())
     }
@@ -91,62 +93,88 @@ impl Judge<'_> {
         comparison: &Comparison,
         may_end_pin: &dyn Fn(&ObjectKey) -> bool,
     ) -> BTreeSet<ObjectKey> {
+        // A stage looks for mistakes only when it is due.
+        let has_mistake = LazyCell::new(|| {
+            let staged = group.iter().filter(|key| self.holds.is_staged(key));
+            let staged = self
+                .holds
+                .with_batch_mates(self.context, staged.cloned().collect());
+            let found = mistakes::new_in(self.context, self.holds, staged.iter());
+            self.holds
+                .with_batch_mates(self.context, found.into_keys().collect())
+        });
+        let stays_pinned = |key: &ObjectKey| self.holds.is_pinned(key) && !may_end_pin(key);
         let causes = comparison.differences.iter().filter_map(|difference| {
-            let committed = difference.third.as_ref()?;
-            let interruption = Interruption::of(committed, &difference.before, &difference.after)?;
-            self.candidates(group, difference, interruption)
-                .into_iter()
-                .find(|key| {
-                    (may_end_pin(key) || !self.holds.is_pinned(key))
-                        && self.yields(key, committed, difference, interruption)
-                })
+            let (committed, live, mixture) = (
+                difference.third.as_ref()?,
+                &difference.before,
+                &difference.after,
+            );
+            let interruption = Interruption::of(committed, live, mixture)?;
+            // The pin diverts the request on purpose, and no other release would bring it back.
+            if mixture.is_served()
+                && live
+                    .route()
+                    .is_some_and(|route| stays_pinned(&route.object().source()))
+            {
+                return None;
+            }
+            let is_outage = interruption == Interruption::Unserved;
+            let is_own = |key| {
+                interruption == Interruption::Settings
+                    || self.is_own_change(key, committed, difference)
+            };
+            // The tenants of a Gateway must not be able to release each other's changes. So another
+            // tenant ends only a stage without a mistake, and only if requests would fail.
+            let candidates = self.candidates(group, difference, interruption);
+            let cause = candidates.iter().find(|key| match self.holds.of(key) {
+                // The live version of a pinned object is known to be bad, so only an outage is worse.
+                Some(Hold::Pinned(_)) => {
+                    let mut routes = committed.route().into_iter().chain(mixture.route());
+                    let is_in_namespace =
+                        routes.all(|route| route.namespace.as_str() == key.namespace.as_str());
+                    is_outage
+                        && may_end_pin(key)
+                        && (is_in_namespace || self.is_filter_of_listener(key, difference))
+                }
+                Some(Hold::Queued | Hold::Trial) => {
+                    is_own(key) || is_outage && !has_mistake.contains(key)
+                }
+                Some(Hold::Batch) => is_own(key),
+                None => self.context.store.falls_back(key) && is_own(key),
+            });
+            cause.cloned()
         });
         causes.collect()
     }
 
-    /// Whether the earlier version of an object ends to prevent an interruption.
-    ///
-    /// The tenants of a Gateway must not be able to release each other's changes by adding and
-    /// deleting routes. So the request of another tenant ends only a stage without a mistake, and
-    /// only if that request would fail.
-    fn yields(
-        &self,
-        key: &ObjectKey,
-        committed: &Outcome,
-        difference: &Difference,
-        interruption: Interruption,
-    ) -> bool {
-        let (live, mixture, index) = (&difference.before, &difference.after, self.context.index);
-        let is_outage = interruption == Interruption::Unserved;
-        // The RouteFilter of a listener and a policy also affect the routes of guests.
-        let is_above_routes = RouteKey::of(key).is_none()
-            && Kind::of(key) != Some(Kind::Ingress)
-            && mixture.route() == live.route();
-        let is_own = || {
-            let tenant = committed
-                .route()
-                .map(|route| index.tenant_of(&route.namespace));
-            is_above_routes
-                || tenant.is_none_or(|tenant| {
-                    tenant == self.context.tenant_of(key)
-                        || tenant == self.context.translation.tenant(&difference.request.gateway)
-                })
-        };
-        match self.holds.of(key) {
-            // The live version of a pinned object is known to be bad, so only an outage is worse.
-            Some(Hold::Pinned(_)) => {
-                let mut routes = committed.route().into_iter().chain(mixture.route());
-                let is_of_listener = is_above_routes && Kind::of(key) == Some(Kind::RouteFilter);
-                is_outage
-                    && (is_of_listener
-                        || routes.all(|route| route.namespace.as_str() == key.namespace.as_str()))
-            }
-            Some(Hold::Queued | Hold::Trial) => {
-                is_own() || is_outage && self.holds.queues().mistake(key).is_none()
-            }
-            Some(Hold::Batch) => is_own(),
-            None => self.context.store.falls_back(key) && is_own(),
-        }
+    /// Whether the tenant of an object, or that of the Gateway, has taken a request from its route.
+    fn is_own_change(&self, key: &ObjectKey, committed: &Outcome, difference: &Difference) -> bool {
+        let (mixture, gateway) = (&difference.after, &difference.request.gateway);
+        let tenants = [
+            self.context.tenant_of(key),
+            self.context.translation.tenant(gateway),
+        ];
+        let is_own = |namespace: &str| tenants.contains(&self.context.index.tenant_of(namespace));
+        let mut routes = committed.route().into_iter().chain(mixture.route());
+        let mut listeners = committed.listener.iter().chain(&mixture.listener);
+        let has_other_listener = committed.listener != mixture.listener
+            && listeners.all(|listener| match &listener.owner {
+                ListenerOwner::Gateway => true,
+                ListenerOwner::ListenerSet(set) => is_own(&set.namespace),
+            });
+        routes.all(|route| is_own(&route.namespace))
+            || has_other_listener
+            || self.is_filter_of_listener(key, difference)
+    }
+
+    /// The RouteFilter of a listener also fails the routes of guests.
+    fn is_filter_of_listener(&self, key: &ObjectKey, difference: &Difference) -> bool {
+        let has_listeners =
+            |user: ObjectKey| matches!(Kind::of(&user), Some(Kind::Gateway | Kind::ListenerSet));
+        Kind::of(key) == Some(Kind::RouteFilter)
+            && difference.before.route() == difference.after.route()
+            && self.context.index.dependents(key, None).any(has_listeners)
     }
 
     /// The objects that can cause an interruption, the most probable first.
@@ -176,7 +204,8 @@ impl Judge<'_> {
         let hidden = near.filter(|(key, footprint)| {
             place.overlaps(&footprint.areas) && !self.holds.has(key, &Hold::Trial)
         });
-        // The live version of the served route can leave its requests to a route that is served already.
+        // The live version of the served route can leave its requests to a route that is served
+        // already.
         let failing = mixture
             .route()
             .filter(|_| mixture.backends().next().is_none());

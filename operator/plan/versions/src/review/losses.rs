@@ -7,23 +7,24 @@ use api::{Kind, ObjectKey, Revision};
 use api_snapshot::protection::Fate;
 use operator_effects::{Comparison, Difference, Interruption, Loss, describe};
 
-use super::Judge;
+use super::Comparer;
 use super::accepted::{self, UNKNOWN_LOSS};
 use super::assessment::VersionSet;
 use crate::footprint::Footprint;
 
-/// The result of [`Judge::losses_with`].
+/// The result of [`Comparer::losses_with`].
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
-    /// Those that no pin has accepted yet, for users.
+    /// The losses that no pin has accepted yet, for users.
     pub(crate) lines: BTreeSet<String>,
     /// With the live objects. It has only the losses of these versions.
     pub(crate) comparison: Comparison,
 }
 
-impl Judge<'_> {
-    /// What requests would lose if these versions were served. With their `revision`, a request that gets a route again must also have
-    /// the restrictions that it had then.
+impl Comparer<'_> {
+    /// Returns the restrictions that requests would lose if these versions were served. With their
+    /// `revision`, a request that gets a route again must also have the restrictions that it had
+    /// then.
     pub(crate) fn losses_with(&self, earlier: &VersionSet, revision: Option<Revision>) -> Losses {
         let footprints: BTreeMap<_, _> = earlier
             .iter()
@@ -48,7 +49,7 @@ impl Judge<'_> {
         live.extend(
             earlier
                 .keys()
-                .map(|key| (key.clone(), self.holds.live_spec(self.context, key))),
+                .map(|key| (key.clone(), self.holds.live_spec(self.context.store, key))),
         );
         let result: VersionSet = now.clone().into_iter().chain(earlier.clone()).collect();
         let assessment = self.assess(&group, [&live, &result], None);
@@ -65,7 +66,8 @@ impl Judge<'_> {
                     .any(|key| earlier.contains_key(key))
             };
             let mut own = difference.losses.clone();
-            // The pins must not accept the loss that another held object causes. The review ends that hold.
+            // The pins must not accept the loss that another held object causes. The review ends
+            // that hold.
             own.retain(|loss| loss.is_among(&accepted) || is_own(loss));
             let new = own.iter().filter(|loss| !loss.is_among(&accepted));
             losses
@@ -97,7 +99,8 @@ impl Judge<'_> {
                 .compare(&assessment.mixture, served_now)
                 .differences
             {
-                // The users have removed the restriction on purpose from the requests that are served now.
+                // The users have removed the restriction on purpose from the requests that are
+                // served now.
                 let is_revived = difference.third.as_ref().is_some_and(|now| {
                     now.route() != difference.after.route() || !now.has_content()
                 });
@@ -112,8 +115,8 @@ impl Judge<'_> {
         losses
     }
 
-    /// The requests that were served at a revision and are served now, and that these versions would
-    /// not serve. A Rollback does not bring back the listeners of that revision.
+    /// The requests that were served at a revision and are served now, and that these versions
+    /// would not serve. A Rollback does not bring back the listeners of that revision.
     pub(crate) fn unserved_with(&self, earlier: &VersionSet, revision: Revision) -> Vec<String> {
         let changed = self
             .context
@@ -132,7 +135,7 @@ impl Judge<'_> {
         let group = earlier.keys().cloned().collect();
         let live = earlier
             .keys()
-            .map(|key| (key.clone(), self.holds.live_spec(self.context, key)))
+            .map(|key| (key.clone(), self.holds.live_spec(self.context.store, key)))
             .collect();
         let states = self.assess(&group, [&live, earlier], Some(&then));
         let comparison = states.compare(&states.mixture, states.alternative.as_ref());
@@ -148,7 +151,8 @@ impl Judge<'_> {
         lines.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// The SecurityPolicies that can apply to these objects, and have changed since a revision. A Rollback does not bring them back.
+    /// The SecurityPolicies that can apply to these objects, and have changed since a revision. A
+    /// Rollback does not bring them back.
     fn policies_at<'a>(
         &self,
         revision: Revision,
@@ -176,7 +180,8 @@ impl Judge<'_> {
     }
 }
 
-/// Describes a loss for a user of these namespaces. It leaves out the names and the matches of others.
+/// Describes a loss for a user of these namespaces. It leaves out the names and the matches of
+/// others.
 fn line(difference: &Difference, loss: &Loss, namespaces: &BTreeSet<&str>) -> String {
     let is_visible = |key: &ObjectKey| namespaces.contains(key.namespace.as_str());
     let source = match &loss.guard.source {

@@ -18,7 +18,8 @@ use crate::holds::Holds;
 use crate::store::Translated;
 
 impl Review {
-    /// Marks the objects whose live version an event can affect without a change of the served entries.
+    /// Marks the objects whose live version an event can affect without a change of the served
+    /// entries.
     pub(crate) fn note_event(&mut self, context: Context<'_>, key: &ObjectKey, event: &Event) {
         let kind = Kind::of(key);
         self.may_have_lost_requests |=
@@ -107,10 +108,10 @@ impl Review {
         // A stage, a Rollback and a reversal take requests away on purpose.
         let is_remembered = |key: &GatewayEntryKey| match (occasion, key) {
             (Occasion::Stage | Occasion::Reconciliation, _) => false,
-            (Occasion::BatchOrRollback, GatewayEntryKey::Rule(route, _)) => {
+            (Occasion::Step, GatewayEntryKey::Rule(route, _)) => {
                 !holds.is_pinned(&route.object().source())
             }
-            (Occasion::BatchOrRollback | Occasion::Events, _) => true,
+            (Occasion::Step | Occasion::Events, _) => true,
         };
         let mut gone = BTreeSet::new();
         for (gateway, change) in &translated.changes.gateways {
@@ -135,7 +136,8 @@ impl Review {
         self.replaced.forget_gateways(&gone);
     }
 
-    /// Unless a Gateway `is_watched`, only those entries are decoded that a later change can succeed.
+    /// Unless a Gateway `is_watched`, only those entries are decoded that a later change can
+    /// succeed.
     fn note_entries(
         &mut self,
         context: Context<'_>,
@@ -215,7 +217,8 @@ impl Review {
         }
     }
 
-    /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address. One can get the requests of the other.
+    /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address.
+    /// One can get the requests of the other.
     fn note_ingresses_near(&mut self, context: Context<'_>, translated: &Translated) {
         if self.footprints.is_empty()
             || self

@@ -1,4 +1,5 @@
-//! Tells what a missing RouteFilter stands for. Only a restriction, or an unknown filter, ends a hold.
+//! Tells what a missing RouteFilter stands for. Only a restriction, or an unknown filter, ends a
+//! hold.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;

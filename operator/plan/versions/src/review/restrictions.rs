@@ -6,11 +6,12 @@ use api::{Kind, ObjectKey, RouteKey};
 use operator_effects::{Comparison, Difference, Loss};
 
 use super::accepted::{self, UNKNOWN_LOSS};
-use super::{Judge, Violation, Violations};
+use super::{Comparer, Violation, Violations};
 use crate::holds::Hold;
 
-impl Judge<'_> {
-    /// The objects whose earlier versions violate the first rule.
+impl Comparer<'_> {
+    /// The objects whose earlier versions violate the rule. In each difference, `before` is the
+    /// live state, and `after` is the mixture.
     pub(super) fn culprits(
         &self,
         group: &BTreeSet<ObjectKey>,
@@ -25,7 +26,8 @@ impl Judge<'_> {
                 .filter(|loss| !loss.is_among(&accepted))
             {
                 let suspects = self.suspects(group, difference, loss);
-                // The restriction belongs to a backend that gets these requests only with the whole batch.
+                // The restriction belongs to a backend that gets these requests only with the whole
+                // batch.
                 let live: Vec<_> = difference.before.backends().collect();
                 let has_other_backend = !live.is_empty()
                     && difference
@@ -88,6 +90,8 @@ impl Judge<'_> {
             guarded.clone(),
             exposing.clone(),
         ];
+        // If another rule gets the request, the routes are more likely than the restriction's
+        // source.
         if difference.before.rule != difference.after.rule {
             likely.rotate_left(1);
         }
@@ -99,7 +103,8 @@ impl Judge<'_> {
         {
             return vec![first];
         }
-        // A RouteFilter, a BackendPolicy, a policy with an exemption, or another Ingress of the host.
+        // A RouteFilter, a BackendPolicy, a policy with an exemption, or another Ingress of the
+        // host.
         let others: Vec<_> = group
             .iter()
             .filter(|key| RouteKey::of(key).is_none())

@@ -1,7 +1,7 @@
 //! A route that a Rollback has brought back does not outlive its protection.
 //!
-//! The live objects cannot tell, because they lack the route, and GitOps deletes its policy as unused. So the committed entries are the
-//! reference.
+//! The live objects cannot tell, because they lack the route, and GitOps deletes its policy as
+//! unused. So the committed entries are the reference.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,11 +10,11 @@ use api_snapshot::hold::Pin;
 use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
 use operator_effects::{Entries, Guard, Outcome, State, Subject};
 
-use super::{Judge, Occasion};
+use super::{Comparer, Occasion};
 use crate::holds::Hold;
 use crate::store::Translated;
 
-impl Judge<'_> {
+impl Comparer<'_> {
     /// The revived objects that would lose their last check of clients, without `force`.
     pub(super) fn unprotected_revivals(
         &self,
@@ -31,9 +31,7 @@ impl Judge<'_> {
             occasion == Occasion::Reconciliation
                 || ops.any(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)))
         };
-        if self.holds.all().is_empty()
-            || matches!(occasion, Occasion::BatchOrRollback | Occasion::Stage)
-        {
+        if self.holds.all().is_empty() || matches!(occasion, Occasion::Step | Occasion::Stage) {
             return BTreeSet::new();
         }
         let is_needed = occasion == Occasion::Reconciliation

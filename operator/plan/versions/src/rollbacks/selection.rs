@@ -16,7 +16,7 @@ use super::targets::with_targets;
 use crate::committed::{Spec, committed_spec, decode_stored};
 use crate::context::Context;
 use crate::holds::Hold;
-use crate::review::{Accepted, Judge};
+use crate::review::{Accepted, Comparer};
 
 /// The effect of a Rollback.
 #[derive(Debug, Default)]
@@ -49,24 +49,25 @@ pub fn check_revision(
 }
 
 impl Selection {
-    /// Without `targets`, it selects all objects of the namespaces. Cost: O(changes since the revision).
+    /// Without `targets`, it selects all objects of the namespaces. Cost: O(changes since the
+    /// revision).
     ///
     /// # Errors
     /// As [`check_revision`].
     pub(crate) fn of(
-        judge: Judge<'_>,
+        comparer: Comparer<'_>,
         revision: Revision,
         namespaces: impl Fn(&str) -> bool,
         targets: &[ObjectKey],
     ) -> Result<Self, String> {
-        check_revision(judge.context.committed, revision, &namespaces)?;
+        check_revision(comparer.context.committed, revision, &namespaces)?;
         let mut selection = Self::default();
-        selection.add_committed(judge.context, revision, &namespaces, targets);
-        selection.add_held(judge, namespaces, targets);
-        selection.keep_used_filters(judge.context.index);
-        selection.unserved = judge.unserved_with(&selection.earlier, revision);
+        selection.add_committed(comparer.context, revision, &namespaces, targets);
+        selection.add_held(comparer, namespaces, targets);
+        selection.keep_used_filters(comparer.context.index);
+        selection.unserved = comparer.unserved_with(&selection.earlier, revision);
         selection.notes.extend(selection.unserved.clone());
-        let losses = judge.losses_with(&selection.earlier, Some(revision));
+        let losses = comparer.losses_with(&selection.earlier, Some(revision));
         selection.lost = losses.lines.into_iter().collect();
         selection.accepted = Accepted::of(&losses.comparison);
         Ok(selection)
@@ -135,7 +136,7 @@ impl Selection {
     /// Changes that are still held came after the revision too.
     fn add_held(
         &mut self,
-        Judge { context, holds, .. }: Judge<'_>,
+        Comparer { context, holds, .. }: Comparer<'_>,
         namespaces: impl Fn(&str) -> bool,
         targets: &[ObjectKey],
     ) {
@@ -147,7 +148,7 @@ impl Selection {
         let versions = |key: &ObjectKey| {
             [
                 context.committed_version(key),
-                holds.live_version(context, key),
+                holds.live_version(context.store, key),
             ]
         };
         for key in with_targets(context.index, held.map(|(key, _)| key), targets, versions) {
@@ -180,7 +181,8 @@ impl Selection {
     }
 }
 
-/// A namespace that was created again can belong to someone else. A folder has no owners, and stores the specs of its Namespaces.
+/// A namespace that was created again can belong to someone else. A folder has no owners, and
+/// stores the specs of its Namespaces.
 fn is_from_deleted_namespace(
     index: &Index,
     committed: &RoutingSnapshot,

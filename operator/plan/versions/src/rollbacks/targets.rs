@@ -8,7 +8,8 @@ use operator_objects::version::Version;
 
 use crate::footprint::ingress_hosts;
 
-/// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies of all these.
+/// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies
+/// of all these.
 pub(super) fn with_targets<'a>(
     index: &Index,
     keys: impl Iterator<Item = &'a ObjectKey> + Clone,

@@ -14,8 +14,8 @@ use super::trial::Trial;
 
 /// Duration of a trial that does not fail.
 const SECONDS: u64 = 15;
-/// Its duration if most of its requests are bad, but they are too few for a verdict, or if a route
-/// has had no success yet.
+/// Duration of a trial if most of its requests are bad, but they are too few for a verdict, or if a
+/// route has had no success yet.
 const SUSPECT_SECONDS: u64 = 60;
 /// Longer than a shard needs to find another replica.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
@@ -78,11 +78,13 @@ impl Trial {
         for (gateway, canary) in &mut self.gateways {
             let (shard, after) = (canary.stage.canary, canary.stage.after);
             let mut others = observations.get(gateway).cloned().unwrap_or_default();
-            others.retain(|_, one| one.after == after);
+            others.retain(|_, observation| observation.after == after);
             let own = others.remove(&shard).filter(|own| own.serving > after);
-            let (seconds, heard_at) = canary.progress;
+            let (seconds, heard_at) = (canary.reported_seconds, canary.progressed_at);
             match own {
-                Some(own) if own.seconds > seconds => canary.progress = (own.seconds, now),
+                Some(own) if own.seconds > seconds => {
+                    (canary.reported_seconds, canary.progressed_at) = (own.seconds, now);
+                }
                 Some(own) if own.seconds < seconds => {
                     return (
                         StageState::Reverted,
@@ -108,7 +110,7 @@ impl Trial {
             let verdict = judge(
                 &canary.changed,
                 own,
-                &Vec::from_iter(others.into_values()),
+                &others.into_values().collect::<Vec<_>>(),
                 count,
             );
             (sum.canary, sum.baseline) = (
@@ -135,10 +137,11 @@ impl Trial {
         let seconds = self
             .gateways
             .values()
-            .map(|canary| canary.progress.0)
+            .map(|canary| canary.reported_seconds)
             .min()
             .unwrap_or_default();
-        // Without the earlier time, a Gateway that gets new weights every few seconds would never finish a trial.
+        // Without the earlier time, a Gateway that gets new weights every few seconds would never
+        // finish a trial.
         let clean = if sum.is_suspect {
             0
         } else {

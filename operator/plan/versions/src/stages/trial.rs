@@ -22,7 +22,8 @@ use crate::store::Switch;
 #[derive(Debug)]
 pub(crate) struct Trial {
     pub(super) objects: BTreeSet<ObjectKey>,
-    /// The tried versions of the objects that were edited meanwhile. The canary serves them until the trial has ended.
+    /// The tried versions of the objects that were edited meanwhile. The canary serves them until
+    /// the trial has ended.
     pub(super) superseded: BTreeMap<ObjectKey, Spec>,
     pub(super) gateways: BTreeMap<GatewayKey, Canary>,
     /// The other shards still need the endpoints of the replaced rules.
@@ -31,9 +32,10 @@ pub(crate) struct Trial {
     pub(super) culprits: BTreeSet<ObjectKey>,
     /// The time for which interrupted trials have served these versions without a sign of harm.
     pub(super) earlier_seconds: u64,
-    /// That time together with the time of this trial, or 0 after a sign of harm. `None` before the first look.
+    /// `earlier_seconds` plus the time of this trial, or 0 after a sign of harm. `None` before the
+    /// first look.
     pub(super) clean_seconds: Option<u64>,
-    /// Those of the committed routes.
+    /// The fallbacks of the committed routes.
     fallbacks: Vec<Arc<Route>>,
     pub(super) report: StageReport,
 }
@@ -45,15 +47,17 @@ pub(super) struct Canary {
     /// Of the entries that are tried.
     pub(super) hash: SetHash,
     pub(super) changed: Changed,
-    /// The age of the stage in the last report of the shard, and when that age has last grown.
-    pub(super) progress: (u64, Duration),
+    /// The age of the stage in the last report of the shard.
+    pub(super) reported_seconds: u64,
+    /// When that age has last grown.
+    pub(super) progressed_at: Duration,
 }
 
 /// The step that ends a trial.
 pub(crate) struct EndedTrial {
     pub(crate) switches: Vec<Switch>,
-    /// The revision of the trial, unless the other shards get it.
-    pub(crate) reverted: Option<Revision>,
+    /// The revision of a failed or interrupted trial. The other shards never get it.
+    pub(crate) withdrawn: Option<Revision>,
     /// The Gateways of an interrupted trial.
     pub(crate) interrupted: Option<Vec<GatewayKey>>,
     /// The fallbacks to which the routes return if they stay held.
@@ -141,7 +145,7 @@ impl Trial {
             message,
             ..
         } = &self.report;
-        let success: Option<Arc<str>> = match state {
+        let release_message: Option<Arc<str>> = match state {
             StageState::Passed => Some(format!("its stage passed: {message}").into()),
             StageState::NoVerdict => Some(format!("its stage had no verdict: {message}").into()),
             StageState::Running | StageState::Reverted | StageState::Interrupted => None,
@@ -151,18 +155,18 @@ impl Trial {
             .objects
             .iter()
             .filter(|key| self.may_have_canary(footprints, key));
-        let revocable =
+        let can_be_taken_back =
             holds.with_batch_mates(context, on_canaries.chain(&culprits).cloned().collect());
         let mut switches = Vec::new();
         for key in &self.objects {
             if !holds.has(key, &Hold::Trial) {
                 // An edit, a Rollback or the review has decided about it meanwhile.
-            } else if success.is_some() || !revocable.contains(key) {
+            } else if release_message.is_some() || !can_be_taken_back.contains(key) {
                 switches.extend(holds.release(key));
             } else if *state == StageState::Reverted
                 && (culprits.is_empty() || culprits.contains(key))
             {
-                let digest = holds.live_version(context, key).digest();
+                let digest = holds.live_version(context.store, key).digest();
                 let cause = format!("revision {revision} was reverted: {message}");
                 holds.set_hold(key, Hold::Pinned(Pin::Reverted { digest, cause }));
             } else {
@@ -173,8 +177,8 @@ impl Trial {
             if holds.contains(key) {
                 switches.push(Switch::to(key, committed_spec(context.committed, key)));
             }
-            if success.is_some() {
-                holds.set_end(key, success.clone());
+            if release_message.is_some() {
+                holds.set_end_message(key, release_message.clone());
             }
         }
         let namespaces: BTreeSet<_> = self.objects.iter().map(|key| &key.namespace).collect();
@@ -185,7 +189,7 @@ impl Trial {
         }
         EndedTrial {
             switches,
-            reverted: success.is_none().then_some(Revision(*revision)),
+            withdrawn: release_message.is_none().then_some(Revision(*revision)),
             interrupted: (*state == StageState::Interrupted)
                 .then(|| self.gateways.into_keys().collect()),
             fallbacks: self.fallbacks,

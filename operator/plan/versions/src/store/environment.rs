@@ -1,4 +1,5 @@
-//! What a translation needs beside the objects: the source, the time, the pools and the addresses.
+//! The inputs of a translation beside the objects: the source, the time, the pools and the
+//! addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,7 +85,8 @@ impl<'a> Environment<'a> {
         self.0.model.translation.admit_all_sizes();
     }
 
-    /// Ends the effect of [`crate::Versions::assume_served`] for the Gateways that are not in `adopted`.
+    /// Ends the effect of [`crate::Versions::assume_served`] for the Gateways that are not in
+    /// `adopted`.
     pub fn retain_assumed(self, adopted: &BTreeSet<GatewayKey>) {
         self.0
             .adopted

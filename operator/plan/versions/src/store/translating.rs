@@ -15,10 +15,10 @@ use super::{Store, admitted};
 /// The objects that a translation includes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// Those that have changed, and those that refer to them.
+    /// The objects that have changed, and those that refer to them.
     Changed,
-    /// The same, but the routes of a large change are left to its turns.
-    Fair,
+    /// As `Changed`, but the routes of a large change are left to its turns.
+    ChangedUpToLimit,
     /// The next routes of the large changes.
     Turn,
     /// All objects; the result lists no entries. Routes are nine tenths of the work, so they are
@@ -147,7 +147,7 @@ impl Store {
         };
         let mut changes = match scope {
             Scope::Changed => translation.update(index, dirty),
-            Scope::Fair => translation.update_fairly(index, dirty, ROUTES_AT_ONCE),
+            Scope::ChangedUpToLimit => translation.update_fairly(index, dirty, ROUTES_AT_ONCE),
             Scope::Turn => translation.take_turn(index, dirty, ROUTES_AT_ONCE),
             Scope::All => translation.update_without_entries(index, dirty),
         };
