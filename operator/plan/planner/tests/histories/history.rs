@@ -1,6 +1,7 @@
 //! The steps of a history, and the checks after each one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use api::condition::Reason;
 use api::rollout::can_be_held;
@@ -72,7 +73,7 @@ pub(crate) struct History {
     /// The revision before each step.
     revisions: Vec<Revision>,
     batch_members: usize,
-    references: References,
+    references: Rc<References>,
     /// See [`Leader::shards`].
     pub(crate) shards: [Answers; 2],
     /// Whether a Rollback with `force` exists.
@@ -81,7 +82,7 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn new() -> Self {
-        let objects = Objects::initial();
+        let mut objects = Objects::initial();
         let mut leader = Leader::new(objects.events(None));
         leader.settle();
         Self {
@@ -106,7 +107,7 @@ impl History {
         let before = std::mem::replace(&mut self.references, self.objects.references());
         let unreported = plan::unreported(&before, &self.references);
         self.expect_none(unreported.into_iter(), "the plan misses a change", step);
-        let earlier_reference = before.written;
+
         let [earlier_canary, earlier] = std::mem::replace(&mut self.shards, self.leader.shards());
         // A step can need several commits. None of them may open a request.
         for (commit, has_batch) in &self.leader.commits {
@@ -125,7 +126,7 @@ impl History {
         let is_served = |answers: &Answers, request: &Request| answers[request].backend().is_some();
         let lost = self.shards[1].iter().filter(|(request, answer)| {
             matches!(answer, Answer::Unserved | Answer::Failed)
-                && [&earlier, &earlier_reference, &self.references.written]
+                && [&earlier, &before.written, &self.references.written]
                     .iter()
                     .all(|answers| is_served(answers, request))
         });

@@ -1,7 +1,8 @@
 //! The live objects of a history.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, HashMap};
+use std::rc::Rc;
 
 use api::{Kind, ObjectKey, Timestamp};
 use api_snapshot::{EntrySet, Op};
@@ -24,6 +25,8 @@ pub(crate) struct Objects {
     writes: i64,
     /// The last version of the RouteFilter, also after its deletion.
     last_filter: Option<FilterAction>,
+    /// Their translation is the largest part of a history, and many steps change no valid version.
+    references: Option<Rc<References>>,
 }
 
 struct Object {
@@ -46,6 +49,9 @@ impl Objects {
         settings()
             .iter()
             .for_each(|manifest| drop(objects.write(manifest, None)));
+        thread_local!(static INITIAL: OnceCell<Rc<References>> = const { OnceCell::new() });
+        objects.references =
+            Some(INITIAL.with(|known| Rc::clone(known.get_or_init(|| objects.references()))));
         objects
     }
 
@@ -72,6 +78,7 @@ impl Objects {
     fn store(&mut self, manifest: Option<Manifest>, written: &Value, corrected: &Value) -> Event {
         self.writes += 1;
         let key = key_of(written);
+        self.forget_references(&key);
         let created_at = self.all.get(&key).map_or(self.writes, |old| old.created_at);
         let [valid, corrected] =
             [written, corrected].map(|object| event(object, created_at, self.writes));
@@ -101,6 +108,7 @@ impl Objects {
     }
 
     pub(crate) fn delete(&mut self, key: &ObjectKey) -> Event {
+        self.forget_references(key);
         self.all.remove(key);
         Event::Delete(key.clone())
     }
@@ -155,7 +163,21 @@ impl Objects {
     }
 
     /// What a new installation would answer for the last valid versions.
-    pub(crate) fn references(&self) -> References {
+    pub(crate) fn references(&mut self) -> Rc<References> {
+        let references = self
+            .references
+            .take()
+            .unwrap_or_else(|| self.translate().into());
+        Rc::clone(self.references.insert(references))
+    }
+
+    /// A Rollback does nothing in a new installation.
+    fn forget_references(&mut self, changed: &ObjectKey) {
+        self.references
+            .take_if(|_| Kind::of(changed) != Some(Kind::Rollback));
+    }
+
+    fn translate(&self) -> References {
         let planner = |version: fn(&Object) -> &Event| {
             new_planner(self.all.values().map(version).cloned().collect())
         };
