@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use crate::backend_settings::BackendSettings;
 use crate::directory::{MemberLocation, ShardedFront, SharedName};
-use crate::hold::{LiveSpec, Pin, RollbackResult};
+use crate::hold::{LiveSpec, Pin, RollbackResult, VersionNote};
 use crate::metering::UsagePeriod;
 use crate::policy_facts::{GatewaySecret, Peers, PolicyData, PolicyDataKey};
 use crate::slo::RequestHistory;
@@ -111,6 +111,9 @@ pub enum FactKey {
         #[n(2)]
         owner: ListenerOwner,
     },
+    /// Since when an earlier version of an object is served, or why its last hold has ended.
+    #[n(24)]
+    VersionNote(#[n(0)] api::ObjectKey),
 }
 
 /// One fact.
@@ -190,6 +193,9 @@ pub enum Fact {
     /// The names in ascending order, without duplicates.
     #[n(23)]
     MemberNames(#[n(0)] Vec<SharedName>),
+    /// See [`VersionNote`].
+    #[n(24)]
+    VersionNote(#[n(0)] VersionNote),
 }
 
 fn without_live_spec<S: serde::Serializer>(

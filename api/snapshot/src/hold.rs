@@ -58,6 +58,32 @@ pub struct RollbackResult {
     pub ended_pin: Option<String>,
 }
 
+/// The parts of an object's version record that a new leader cannot derive. It decides nothing.
+/// Needs [`Level::VERSION_NOTES`](crate::Level::VERSION_NOTES).
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize)]
+pub enum VersionNote {
+    /// An earlier version is served.
+    #[n(0)]
+    Earlier {
+        /// The name of the first cause.
+        #[n(0)]
+        cause: String,
+        /// When that cause began, in seconds since the Unix epoch, if a leader has seen it begin.
+        #[n(1)]
+        since: Option<i64>,
+    },
+    /// The newest version is served, because a hold has ended.
+    #[n(1)]
+    HoldEnded {
+        /// Why it has ended.
+        #[n(0)]
+        message: String,
+        /// When it ended, in seconds since the Unix epoch. Each stored note has it.
+        #[n(1)]
+        at: Option<i64>,
+    },
+}
+
 /// A hash that is the same in all releases.
 pub fn digest(content: impl AsRef<[u8]>) -> u64 {
     u64::from_le_bytes(

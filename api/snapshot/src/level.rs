@@ -91,6 +91,8 @@ impl Level {
     pub const FORMER_LIMITS: Self = Self(5);
     /// The first level that stores why the operator has ended a pin of a Rollback.
     pub const ENDED_PINS: Self = Self(5);
+    /// The first level that stores since when an earlier version is served, and why a hold has ended.
+    pub const VERSION_NOTES: Self = Self(5);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(5);
 

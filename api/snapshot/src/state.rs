@@ -232,12 +232,36 @@ impl RoutingSnapshot {
         })
     }
 
+    /// The objects that have a [`FactKey::VersionNote`]. Cost: O(notes).
+    pub fn objects_with_version_notes(&self) -> Vec<api::ObjectKey> {
+        // The keys of all notes are equal up to the length of the group.
+        let [mut prefix, other] = ["", "a"].map(|group| {
+            let object = api::ObjectKey::new(group, "", "", "");
+            crate::encode(&FactKey::VersionNote(object))
+        });
+        let common = prefix.iter().zip(&other).take_while(|(a, b)| a == b);
+        prefix.truncate(common.count());
+        let later = self.facts.iter_after(&prefix);
+        later
+            .take_while(|(key, _)| key.starts_with(&prefix))
+            .filter_map(|(key, _)| match crate::decode("fact key", key) {
+                Ok(FactKey::VersionNote(object)) => Some(object),
+                _ => None,
+            })
+            .collect()
+    }
+
     fn set_level(&mut self, level: Level) -> Applied {
         assert!(level <= Level::MAX, "{}", too_new(level));
         self.level = level.max(Level::FIRST);
         // An older release can run from now on, and objects can then rely on its defaults.
         if self.level < Level::FIRST_LEVEL_FACT {
             self.facts.apply(&Op::remove(&FactKey::FirstLevel));
+        }
+        if self.level < Level::VERSION_NOTES {
+            for object in self.objects_with_version_notes() {
+                self.facts.apply(&Op::remove(&FactKey::VersionNote(object)));
+            }
         }
         if self.level < Level::HISTORY {
             self.history = SpecHistory::default();

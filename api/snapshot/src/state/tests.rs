@@ -239,6 +239,28 @@ fn a_lowering_removes_the_first_level_for_good() {
 }
 
 #[test]
+fn a_lowering_to_level_4_removes_all_version_notes_and_no_other_fact() {
+    let mut state = RoutingSnapshot::default();
+    state.apply(Revision(1), Command::SetLevel(Level::VERSION_NOTES));
+    let objects = [api::Kind::Secret, api::Kind::HttpRoute].map(|kind| kind.object("team", "a"));
+    let note = Fact::VersionNote(crate::hold::VersionNote::Earlier {
+        cause: "LastValid".into(),
+        since: Some(1),
+    });
+    let mut delta = Delta::default();
+    delta.facts.ops = vec![Op::put(&FactKey::Pin(objects[1].clone()), &0_u32)];
+    for object in objects.clone() {
+        let key = FactKey::VersionNote(object);
+        delta.facts.ops.push(Op::put(&key, &note));
+    }
+    state.apply(Revision(2), Command::Commit(delta));
+    assert_eq!(state.objects_with_version_notes(), objects);
+    state.apply(Revision(3), Command::SetLevel(Level(4)));
+    assert_eq!(state.objects_with_version_notes(), []);
+    assert_eq!(state.facts().len(), 1);
+}
+
+#[test]
 fn the_numbers_of_pools_outlast_a_lowering() {
     let mut state = RoutingSnapshot::default();
     state.apply(Revision(1), Command::SetLevel(Level::POOLS));
