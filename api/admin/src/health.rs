@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::ObjectRef;
+use crate::version::VersionRecord;
 
 /// The state of the newest version of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -32,6 +33,10 @@ pub struct Health {
     /// Set if an earlier version is served on purpose.
     #[serde(default)]
     pub hold: Option<Hold>,
+    /// Set if an earlier version is served for any cause, or if a hold has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub version: Option<Box<VersionRecord>>,
 }
 
 /// Why the newest version of an object is held back.
@@ -87,6 +92,7 @@ impl Health {
             messages: vec![message.into()],
             rollout: None,
             hold: None,
+            version: None,
         }
     }
 }

@@ -33,6 +33,7 @@ mod scope;
 mod session;
 mod tenant;
 mod traffic;
+pub mod version;
 
 pub use change::{Action, Change, ChangedObject};
 pub use choices::{Choices, ParentChoice, ServiceChoice};

@@ -23,6 +23,12 @@ impl ObjectRef {
         Some(Kind::by_any_name(&self.kind)?.object(&self.namespace, &self.name))
     }
 
+    /// Returns `KIND/NAMESPACE/NAME`, as in the paths and parameters of the admin API.
+    pub fn path(&self) -> String {
+        let namespace = Some(&*self.namespace).filter(|name| !name.is_empty());
+        format!("{}/{}/{}", self.kind, namespace.unwrap_or("-"), self.name)
+    }
+
     /// Outside the scope, only its kind.
     pub fn within(scope: &crate::Scope, key: &ObjectKey) -> Self {
         let mut object = Self::from(key);

@@ -5,6 +5,7 @@ use ts_rs::TS;
 
 use crate::change::Action;
 use crate::object::ObjectRef;
+use crate::version::VersionRecord;
 
 /// Items in each list.
 pub const LISTED_MAX: usize = 1000;
@@ -63,6 +64,15 @@ pub struct Rollouts {
     pub held_total: usize,
     /// The Rollbacks, each with the reason and the message of its condition Accepted.
     pub rollbacks: Vec<HeldObject>,
+    /// The first objects that are served in an earlier version for any cause, with the held ones.
+    #[serde(default)]
+    pub earlier: Vec<VersionRecord>,
+    /// The number of all such objects.
+    #[serde(default)]
+    pub earlier_total: usize,
+    /// The objects whose hold has ended in the last 24 hours, the latest first.
+    #[serde(default)]
+    pub ended: Vec<VersionRecord>,
 }
 
 /// Changes of one tenant on their first shard.

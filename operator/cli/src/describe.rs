@@ -2,6 +2,7 @@
 
 mod effective;
 mod sections;
+mod served;
 mod traffic;
 
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use operator_status::defects;
 use serde_json::{Value, json};
 
 use self::effective::Effective;
+use self::served::Served;
 use crate::client::Client;
 use crate::get::Context;
 use crate::links::Related;
@@ -25,6 +27,7 @@ use crate::{events, output, secret};
 /// All that the descriptions show apart from the objects themselves.
 struct Surroundings {
     context: Context,
+    served: Served,
     related: Related,
     effective: Effective,
     routes: BTreeMap<api::ObjectKey, api_admin::RouteDetail>,
@@ -40,13 +43,19 @@ pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::
         .await?;
     try_add_ingress_statuses(client, &mut found.objects).await;
     let objects = &found.objects;
+    let (served, (routes, note)) = tokio::join!(
+        Box::pin(Served::read(client, objects)),
+        Box::pin(traffic::read(client, objects)),
+    );
+    // A tenant can describe its objects without the right to reach the operator.
+    let served = served.unwrap_or_default();
+    let in_service = served.objects(objects, &routes);
     let (context, related, effective, events) = tokio::try_join!(
         Box::pin(Context::read(&store, objects)),
-        Box::pin(Related::read(&store, objects)),
+        Box::pin(Related::read(&store, &in_service)),
         Box::pin(Effective::read(&store, objects)),
         Box::pin(read_events(&store, objects)),
     )?;
-    let (routes, note) = Box::pin(traffic::read(client, objects)).await;
     // Both fail for the same reason if the operator cannot be reached.
     let note = effective.note.as_ref().or(note.as_ref());
     for note in related.notes.iter().chain(note) {
@@ -54,6 +63,7 @@ pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::
     }
     let surroundings = Surroundings {
         context,
+        served,
         related,
         effective,
         routes,
@@ -92,6 +102,7 @@ impl Surroundings {
         let others = defects(status).into_iter().skip(1).map(|of| of.message);
         let problems = self.context.problem(id, object).into_iter().chain(others);
         head.extend(problems.map(|message| line("problem:", &message)));
+        head += &self.served.lines(&key);
         let route = self.routes.get(&key);
         head.extend(route.map(traffic::findings));
         head.extend(
@@ -120,6 +131,9 @@ impl Surroundings {
             };
             let own = all.get(&events::subject_of(id)).into_iter().flatten();
             parts.push(sections::events(own.filter(is_its), Timestamp::now()));
+        }
+        if let Some(spec) = self.served.spec(&key) {
+            parts.push(output::yaml(&json!({"served spec": spec}))?);
         }
         if let Some(spec) = object.get("spec") {
             parts.push(output::yaml(&json!({"spec": spec}))?);

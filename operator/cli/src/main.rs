@@ -61,6 +61,7 @@ mod translate;
 mod unverified_tls;
 mod up;
 mod usage;
+mod versions;
 mod wait;
 mod write;
 

@@ -4,13 +4,17 @@ use anyhow::ensure;
 use api_admin::Scope;
 use api_admin::installation::Info;
 use api_admin::rollout::{HeldObject, Rollouts, StageReport};
+use api_admin::version::VersionRecord;
 
 use crate::client::{Client, with_query};
 use crate::output::Output;
 use crate::table::{or_none, render};
+use crate::versions::since;
 
 /// Objects in the row of a stage.
 const OBJECTS_MAX: usize = 2;
+/// Ended holds in the text. Each stage that passes adds one.
+const ENDED_MAX: usize = 20;
 
 pub(crate) async fn rollout(
     client: &Client,
@@ -50,7 +54,61 @@ fn text(rollouts: &Rollouts, newest: u64) -> String {
     if let more @ 1.. = rollouts.held_total.saturating_sub(rollouts.held.len()) {
         parts.push(format!("and {more} more; select a namespace with -n\n"));
     }
+    if !rollouts.earlier.is_empty() {
+        let rows: Vec<_> = rollouts.earlier.iter().map(earlier).collect();
+        let headings = [
+            "EARLIER VERSION",
+            "CAUSE",
+            "SERVED",
+            "NEWEST",
+            "SINCE",
+            "MESSAGE",
+        ];
+        parts.push(render(&headings, &rows));
+    }
+    if let more @ 1.. = rollouts
+        .earlier_total
+        .saturating_sub(rollouts.earlier.len())
+    {
+        parts.push(format!("and {more} more; select a namespace with -n\n"));
+    }
+    if !rollouts.ended.is_empty() {
+        let rows: Vec<_> = rollouts.ended.iter().take(ENDED_MAX).map(ended).collect();
+        parts.push(render(&["HOLD ENDED", "SERVED", "AT", "MESSAGE"], &rows));
+    }
+    if rollouts.ended.len() > ENDED_MAX {
+        parts.push("and earlier ones; see -o yaml\n".into());
+    }
     parts.join("\n")
+}
+
+fn earlier(record: &VersionRecord) -> Vec<String> {
+    let causes: Vec<_> = record.causes.iter().map(|one| one.cause.as_str()).collect();
+    // The table of held objects has the message of a hold.
+    let others = record.causes.iter();
+    let others = others.filter(|one| one.cause.hold_reason().is_none());
+    let messages: Vec<_> = others.map(|one| one.message.as_str()).collect();
+    vec![
+        record.object.to_string(),
+        causes.join(","),
+        generation(record.served_generation),
+        generation(record.newest_generation),
+        or_none(since(record).unwrap_or_default()),
+        messages.join(". "),
+    ]
+}
+
+fn ended(record: &VersionRecord) -> Vec<String> {
+    vec![
+        record.object.to_string(),
+        generation(record.served_generation),
+        or_none(since(record).unwrap_or_default()),
+        record.end_of_hold.clone().unwrap_or_default(),
+    ]
+}
+
+fn generation(number: Option<i64>) -> String {
+    or_none(number.map(|number| number.to_string()).unwrap_or_default())
 }
 
 fn stage(stage: &StageReport) -> Vec<String> {

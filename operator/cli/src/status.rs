@@ -82,8 +82,13 @@ impl Status {
             "/api/v1/rollouts",
             namespace.map(|name| (Scope::PARAMETER, name)),
         );
-        let rollouts = client.json::<Rollouts>(&path).await;
-        let rollbacks = rollouts.into_iter().flat_map(|all| all.rollbacks);
+        let rollouts = client.json::<Rollouts>(&path).await.ok();
+        let earlier = rollouts.iter().flat_map(|all| &all.earlier).map(|record| {
+            let causes: Vec<_> = record.causes.iter().map(|one| one.cause.as_str()).collect();
+            let (object, generations) = (&record.object, record.generations());
+            format!("{object}: {generations} ({})", causes.join(", "))
+        });
+        let rollbacks = rollouts.iter().flat_map(|all| &all.rollbacks);
         let rollbacks =
             rollbacks.map(|one| format!("{}: {}; see `shardway rollout`", one.object, one.message));
         let policies = targets::notes(&store, namespace).await.unwrap_or_default();
@@ -110,6 +115,7 @@ impl Status {
                 .chain(messages(false))
                 .chain(unserved)
                 .chain(policies)
+                .chain(earlier)
                 .collect(),
             operator,
         })

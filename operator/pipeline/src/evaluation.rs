@@ -44,6 +44,18 @@ impl Pipeline {
         }
     }
 
+    /// Commits the times of earlier versions and the ends of holds. Call it each second.
+    pub(crate) async fn save_version_notes(&mut self) {
+        if !self.proposer.needs_resync() {
+            let plan = self
+                .planner
+                .plan_version_notes(&self.state.snapshot_copy(), unix_time());
+            if !plan.delta.is_empty() {
+                self.commit_quietly(plan).await;
+            }
+        }
+    }
+
     /// For each namespace, the first expired one and the next to expire, so that a tenant cannot multiply the series.
     fn expiring_certificates(&self) -> Vec<ExpiringCertificate> {
         let now = unix_time().0;

@@ -100,6 +100,7 @@ pub(crate) struct VersionCounts {
     pub(crate) held: BTreeMap<Reason, u32>,
     pub(crate) stages: BTreeMap<StageState, u64>,
     pub(crate) history_bytes: usize,
+    pub(crate) dropped_notes: usize,
 }
 
 impl VersionCounts {
@@ -116,6 +117,7 @@ impl VersionCounts {
                 self.held.get(&reason).copied().unwrap_or_default().into(),
             );
         }
+        sink.gauge(names::VERSION_NOTES_DROPPED, &[], self.dropped_notes as f64);
         for (state, result) in [
             (StageState::Passed, "passed"),
             (StageState::NoVerdict, "no_verdict"),

@@ -145,6 +145,7 @@ pub(crate) fn is_listed(delta: &Delta, has_objects: bool) -> bool {
             | FactKey::FirstLevel
             | FactKey::RetiredPort(..)
             | FactKey::Pin(_)
+            | FactKey::VersionNote(_)
             | FactKey::Rollback(_),
         ) => false,
         // The end of a stage commits the specs that have passed.

@@ -230,6 +230,7 @@ impl Pipeline {
                     self.check_versions();
                     self.check_delivery().await;
                     self.translate_pending().await;
+                    self.save_version_notes().await;
                 }
                 Some(report) = self.proposer.next_report() => {
                     if leads {

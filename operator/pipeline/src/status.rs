@@ -189,7 +189,7 @@ impl StatusProjector {
             Vec::from_iter(
                 objects
                     .iter()
-                    .filter_map(|object| view.planner.versions().holds().rollback_of(object)),
+                    .filter_map(|object| view.planner.records().rollback_of(object)),
             )
             .into_iter()
             .filter(|rollback| self.resolving.as_ref() != Some(rollback)),

@@ -30,9 +30,10 @@ impl Pipeline {
         let mut counts = VersionCounts {
             stages: self.planner.versions().holds().stage_counts().clone(),
             history_bytes: self.state.snapshot.read().history().bytes(),
+            dropped_notes: self.planner.dropped_version_notes(),
             ..VersionCounts::default()
         };
-        for (_, reason) in self.planner.versions().holds().held_objects() {
+        for (_, reason) in self.planner.records().held() {
             *counts.held.entry(reason).or_default() += 1;
         }
         self.metrics

@@ -1,6 +1,7 @@
 //! The paths of the views for the console. `operator-views` computes those that need the objects.
 
 use api::{GatewayKey, Kind, ObjectKey, Revision, RouteKey, Timestamp};
+use api_admin::rollout::LISTED_MAX;
 use api_admin::{Health, Scope};
 use api_telemetry::admin::Reply;
 use http::StatusCode;
@@ -61,7 +62,14 @@ impl AdminApi {
                 self.health_of(scope, object(kind, namespace, name)?, receipt)?
             }
             ["changes"] => json(&self.changes(scope, has_installation()?, &query()?)),
-            ["rollouts"] => json(&inspector.rollouts(scope).map_err(busy)?),
+            ["rollouts"] => json(&inspector.rollouts(scope, now()).map_err(busy)?),
+            ["versions"] => {
+                let objects: Vec<_> = keys(parameters, "object").collect::<Result<_, _>>()?;
+                if objects.len() > LISTED_MAX {
+                    return Err(bad_request(&format!("name at most {LISTED_MAX} objects")));
+                }
+                json(&inspector.version_records(scope, objects).map_err(busy)?)
+            }
             ["diff"] => {
                 let (snapshot, from) = (
                     self.state.snapshot_copy(),

@@ -62,6 +62,8 @@ metrics! {
         "How long ago this replica last had all committed entries; at most the time since its start. Normally below 0.5.";
     OBJECTS_HELD = "shardway_objects_held", "shardway.objects.held", "{object}",
         "Objects whose newest version is not served on all shards, by reason: Pinned, Staged, Reverted or BatchIncomplete.";
+    VERSION_NOTES_DROPPED = "shardway_version_notes_dropped", "shardway.version.notes.dropped", "{object}",
+        "Objects with an earlier version whose record lacks its time, because their namespace has 1,000 such objects, or the installation 10,000.";
     STAGES = "shardway_stages", "shardway.stages", "{stage}",
         "Stages that have ended, by result: passed, no_verdict, reverted or interrupted.";
     HISTORY_BYTES = "shardway_history_bytes", "shardway.history", "By",

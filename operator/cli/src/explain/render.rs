@@ -61,6 +61,12 @@ pub(super) fn text(answer: &Answer) -> String {
             .iter()
             .map(|outcome| line("result", &share(outcome))),
     );
+    out.extend(answer.versions.iter().map(|record| {
+        line(
+            "version",
+            &format!("{}: {}", record.object, record.summary()),
+        )
+    }));
     out.extend(answer.problems.iter().map(|text| line("problem", text)));
     if !answer.similar_rules.is_empty() {
         out += "similar rules:\n";

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
 use api::condition::types;
+use api_admin::version::VersionRecord;
 use operator_status::defect;
+use operator_status::verdict::own_conditions;
 use serde_json::Value;
 
 use crate::client::{Client, selecting};
@@ -14,6 +16,7 @@ use crate::services::Endpoints;
 use crate::store::Store;
 use crate::targets;
 use crate::terminal::{line, report};
+use crate::versions::{self, Records};
 
 #[derive(Debug, Default)]
 pub(crate) struct Context {
@@ -24,6 +27,8 @@ pub(crate) struct Context {
     /// Accepted routes by their parent, if an object has several listeners with routes.
     routes: BTreeMap<ObjectKey, usize>,
     pub(crate) endpoints: Endpoints,
+    /// Of the objects whose statuses do not show that their newest version is served.
+    versions: Records,
 }
 
 impl Context {
@@ -43,6 +48,7 @@ impl Context {
             missing_targets: missing_targets?,
             routes: BTreeMap::new(),
             endpoints,
+            versions: Records::new(),
         })
     }
 
@@ -57,6 +63,29 @@ impl Context {
         if !parents.is_empty() {
             self.routes = or_note(routes(client, parents).await, "some attached routes");
         }
+    }
+
+    /// Prepares [`Context::earlier_version`]. Without access to the operator, the conditions remain.
+    pub(super) async fn read_versions(&mut self, client: &Client, objects: &Objects) {
+        let may_be_earlier = |(id, object): &(&Id, &Value)| {
+            let mut conditions = own_conditions(&object["status"]);
+            self.problem(id, object).is_some()
+                || conditions.any(|one| one["type"] == types::PROPAGATED && one["status"] != "True")
+                || id.is(api::Kind::RouteFilter)
+        };
+        let keys = objects
+            .iter()
+            .filter(may_be_earlier)
+            .map(|(id, _)| id.key());
+        self.versions = versions::read(client, keys.collect())
+            .await
+            .unwrap_or_default();
+    }
+
+    /// The record of an object that is served in an earlier version.
+    pub(super) fn earlier_version(&self, id: &Id) -> Option<&VersionRecord> {
+        let record = self.versions.get(&id.key());
+        record.filter(|record| !record.causes.is_empty())
     }
 
     /// The first problem of an object. Kinds without a status, such as RouteFilter, are named in the problems of files and routes.

@@ -324,10 +324,16 @@ impl Row<'_> {
         ]
     }
 
-    /// The first problem, or else `other`.
+    /// The first problem, or else `other`. It names the served generation if that is an earlier one.
     fn message(&self, other: Option<String>) -> (&'static str, String) {
         let problem = self.context.problem(self.id, self.object);
-        ("MESSAGE", problem.or(other).unwrap_or_default())
+        let message = problem.or(other);
+        let Some(record) = self.context.earlier_version(self.id) else {
+            return ("MESSAGE", message.unwrap_or_default());
+        };
+        let message = message.or_else(|| Some(record.causes.first()?.message.clone()));
+        let (message, generations) = (message.unwrap_or_default(), record.generations());
+        ("MESSAGE", format!("{message} ({generations})"))
     }
 }
 

@@ -65,6 +65,11 @@ impl Index {
         dirty
     }
 
+    /// Returns the policies that have former targets, once for each of their targets.
+    pub fn policies_with_former_targets(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.policy_links.with_former_targets.values()
+    }
+
     /// The targets that only a rejected version of a policy has.
     pub(crate) fn protected_by_rejection(&self, key: &ObjectKey) -> Vec<PolicyTargetRef> {
         self.request_policy(key).map_or_else(Vec::new, |policy| {

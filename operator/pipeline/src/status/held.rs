@@ -4,7 +4,7 @@ use api::condition::{Reason, types};
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_objects::spec::Ingress;
 use operator_objects::version::{Version, referent};
-use operator_planner::Planner;
+use operator_planner::{HoldRecord, Planner};
 use operator_translate::status::{Condition, ConditionStatus, ObjectStatus};
 use serde_json::{Value, json};
 
@@ -16,15 +16,16 @@ pub(super) fn with_notice(
     key: &ObjectKey,
     mut status: Option<Value>,
 ) -> Option<Value> {
-    let Some((live, notice)) = planner
-        .versions()
-        .holds()
-        .notice(key)
+    let records = planner.records();
+    let Some(HoldRecord {
+        newest: live,
+        reason,
+        cause,
+    }) = records
+        .hold(key)
         .filter(|_| planner.index().rejected(key).is_none())
     else {
-        if let (Some(result), Some(status)) =
-            (planner.versions().holds().end_of_hold(key), &mut status)
-        {
+        if let (Some(result), Some(status)) = (records.end_of_hold(key), &mut status) {
             for condition in condition_lists(status)
                 .into_iter()
                 .flatten()
@@ -49,15 +50,15 @@ pub(super) fn with_notice(
     }
     let mut own = vec![json!(Condition::no(
         types::PROPAGATED,
-        notice.reason,
-        notice.message.clone(),
+        reason,
+        cause.message.clone(),
         live.generation()
     ))];
-    own.extend(notice.is_problem.then(|| {
+    own.extend(cause.is_problem.then(|| {
         json!(Condition::yes(
             types::DEGRADED,
-            notice.reason,
-            notice.message,
+            reason,
+            cause.message,
             live.generation()
         ))
     }));
@@ -123,7 +124,7 @@ impl StatusProjector {
         }
         let rollback = index.rollbacks().get(key)?;
         let generation = rollback.meta.generation;
-        let (notice, is_expiring) = match view.planner.versions().holds().rollback_notice(key) {
+        let record = match view.planner.records().rollback(key) {
             None => {
                 return refusal(
                     Reason::Pending,
@@ -131,20 +132,15 @@ impl StatusProjector {
                     generation,
                 );
             }
-            Some((notice, _)) if notice.is_problem => {
-                return refusal(notice.reason, &notice.message, generation);
+            Some(record) if record.is_refused => {
+                return refusal(record.reason, &record.message, generation);
             }
-            Some(resolved) => resolved,
-        };
-        let pinned = Vec::from_iter(view.planner.versions().holds().pinned_by(key));
-        let message = match notice.reason {
-            Reason::Pinned => format!("{}. Pinned now: {}", notice.message, pinned.len()),
-            _ => notice.message,
+            Some(record) => record,
         };
         let mut conditions = vec![Condition::yes(
             types::ACCEPTED,
-            notice.reason,
-            message,
+            record.reason,
+            record.message,
             generation,
         )];
         conditions.push(match self.unfinished_gateway(key) {
@@ -164,14 +160,15 @@ impl StatusProjector {
                 generation,
             ),
         });
-        if let Some(ended) = view.planner.versions().holds().ended_pin(key) {
+        if let Some(ended) = record.ended_pin {
             conditions.push(Condition::yes(
                 types::DEGRADED,
                 Reason::PinEnded,
                 ended.to_owned(),
                 generation,
             ));
-        } else if let Some(problem) = pinned
+        } else if let Some(problem) = record
+            .pinned
             .iter()
             .find_map(|object| self.problem_of_pinned(view, object))
         {
@@ -181,7 +178,7 @@ impl StatusProjector {
                 problem,
                 generation,
             ));
-        } else if let Some(until) = rollback.spec.until.as_ref().filter(|_| is_expiring) {
+        } else if let Some(until) = rollback.spec.until.as_ref().filter(|_| record.is_expiring) {
             let message = format!(
                 "the newest versions return at {}; correct them before, or change spec.until",
                 until.0

@@ -27,6 +27,7 @@ use crate::excluded_ports::ExcludedPorts;
 use crate::fact_gc::{FactGc, PortReleases};
 use crate::plan::{Change, Plan};
 use crate::pool::Pools;
+use crate::records::Journal;
 use crate::shard_zones::ShardZones;
 use crate::tenancy::Tenancy;
 
@@ -61,6 +62,7 @@ pub struct Planner {
     pub(crate) tenancy: Tenancy,
     pub(crate) shard_zones: ShardZones,
     pub(crate) parts: Parts,
+    pub(crate) journal: Journal,
     /// The fronts that have a [`FactKey::ShardedFront`], or must get one.
     pub(crate) sharded_fronts: BTreeSet<GatewayKey>,
     /// See [`Planner::set_out_of_service`]. `None` until the rollout of this leader has reported them.
@@ -109,6 +111,7 @@ impl Planner {
             adopted: BTreeSet::new(),
             postponed: BTreeSet::new(),
             secret_seed: None,
+            journal: Journal::default(),
             has_services,
             pools: Pools::new(
                 (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),
@@ -182,6 +185,8 @@ impl Planner {
         self.versions
             .finish(committed, &mut update, &mut plan.delta, &shards_of);
         plan.unreferenced.append(&mut update.unreferenced);
+        self.journal
+            .note_plan(&self.versions, &plan.delta.specs, &update.changes.statuses);
         Change {
             plan,
             statuses: update.changes.statuses,
@@ -647,6 +652,7 @@ impl Planner {
             committed_gateway(committed, gateway)
                 .or_else(|| adopted.contains(gateway).then(translated))
         });
+        self.journal = Journal::restored(committed);
         self.restore_pools(committed);
         self.restore_former_addresses(committed);
         self.restore_sharded_fronts(committed);
@@ -669,6 +675,7 @@ impl Planner {
         self.tenancy.reported_memory.clear();
         self.tenancy.recent_requests = operator_slo::RecentRequests::default();
         self.tenancy.recent_responses = operator_slo::RecentResponses::default();
+        self.journal = Journal::default();
         self.moves.clear();
         self.parts = Parts::default();
         self.postponed.clear();

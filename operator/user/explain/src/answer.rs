@@ -2,6 +2,7 @@
 
 use api::{ObjectKey, Revision, RouteKey};
 use api_admin::ObjectRef;
+use api_admin::version::VersionRecord;
 use serde::Serialize;
 use shard_proxy_table::message::Cause;
 use ts_rs::TS;
@@ -52,6 +53,8 @@ pub struct Answer {
     pub outcomes: Vec<Share>,
     /// From the statuses of the route, the listener and the policies, and of routes that the Gateway does not serve.
     pub problems: Vec<String>,
+    /// The records of the Gateway, the route and the policies, if an earlier version is served.
+    pub versions: Vec<VersionRecord>,
     /// Why other rules are not selected, the closest first.
     pub similar_rules: Vec<SimilarRule>,
     /// Number of matches for other hosts or listeners that `similar_rules` omits.

@@ -24,6 +24,7 @@ mod scoped;
 pub mod served;
 mod target;
 mod text;
+mod versions;
 
 use api_admin::Scope;
 
@@ -76,6 +77,8 @@ pub async fn explain(
     if lookup.draft.is_none() {
         for answer in &mut explanation.gateways {
             answer.problems = problems::find(lookup, answer).await?;
+            // The entries are also available while the operator waits for a commit.
+            answer.versions = versions::find(lookup, answer).await.unwrap_or_default();
         }
     }
     Ok(explanation)

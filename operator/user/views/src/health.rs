@@ -4,6 +4,7 @@ use api::condition::messages::Propagation;
 use api::condition::{Reason, types};
 use api::kind::StatusShape;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api_admin::version::VersionRecord;
 use api_admin::{Health, Hold, Rollout, Scope, State};
 use operator_index::Index;
 use operator_status::defects;
@@ -35,8 +36,8 @@ impl Inspector {
             return Ok(None);
         }
         self.inspect(move |objects| {
-            let held = objects.planner.versions().holds().notice(&key);
-            let held = held.map(|(newest, _)| newest.generation());
+            let held = objects.planner.records().hold(&key);
+            let held = held.map(|hold| hold.newest.generation());
             let known = newest_generation(objects.index(), &key).max(held);
             match known < generation {
                 true => Some(Health::unread()),
@@ -58,13 +59,22 @@ impl Inspector {
 
 /// `None` if the object does not exist.
 pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
+    let record = objects.planner.records().of(objects.snapshot, key);
+    let health = match objects.index().rejected(key) {
+        Some(rejected) => Health::new(State::Failed, rejected.message()),
+        None => record
+            .as_ref()
+            .and_then(of_held)
+            .or_else(|| of_served(objects, key))?,
+    };
+    Some(Health {
+        version: record.map(Box::new),
+        ..health
+    })
+}
+
+fn of_served(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     let (index, kind) = (objects.index(), Kind::of(key)?);
-    if let Some(rejected) = index.rejected(key) {
-        return Some(Health::new(State::Failed, rejected.message()));
-    }
-    if let Some(held) = of_held(objects, key) {
-        return Some(held);
-    }
     let generation = newest_generation(index, key)?;
     let route = RouteKey::of(key).and_then(|route| objects.translation().route_status(&route));
     if route.is_some_and(|status| status.parents.is_empty()) {
@@ -87,23 +97,19 @@ pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
 }
 
 /// The index has the served version of a held object, so its status does not describe that version.
-fn of_held(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
-    let versions = objects.planner.versions();
-    let ((_, notice), rollback) = (
-        versions.holds().notice(key)?,
-        versions.holds().rollback_of(key),
-    );
-    let state = match (&rollback, notice.is_problem) {
+fn of_held(record: &VersionRecord) -> Option<Health> {
+    let (reason, hold) = record.hold()?;
+    let state = match (&hold.rollback, hold.is_problem) {
         (Some(_), _) => State::Degraded,
         (None, true) => State::Failed,
         (None, false) => State::Pending,
     };
     Some(Health {
         hold: Some(Hold {
-            reason: notice.reason.to_string(),
-            rollback: rollback.as_ref().map(Into::into),
+            reason: reason.to_string(),
+            rollback: hold.rollback.clone(),
         }),
-        ..Health::new(state, notice.message)
+        ..Health::new(state, &hold.message)
     })
 }
 
@@ -153,6 +159,7 @@ fn live() -> Health {
         messages: Vec::new(),
         rollout: None,
         hold: None,
+        version: None,
     }
 }
 
@@ -203,6 +210,7 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
         messages: problems,
         rollout: furthest_behind(propagated.filter_map(|of| rollout(&message(of)))),
         hold: None,
+        version: None,
     }
 }
 

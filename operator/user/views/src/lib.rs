@@ -21,6 +21,7 @@ mod entries;
 mod exposure;
 mod gateways;
 mod health;
+mod holds;
 mod hosts;
 mod inspector;
 mod inventory;

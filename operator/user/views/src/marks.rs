@@ -27,7 +27,7 @@ impl Marks {
         let (index, mut marks) = (objects.index(), Self::default());
         let failing = objects.statuses.failing().map(|(key, _)| key);
         let failing = failing.chain(index.rejections().map(|of| &of.key));
-        let held = objects.planner.versions().holds().held_objects();
+        let held = objects.planner.records().held();
         let pinned = held.filter(|(_, reason)| *reason == Reason::Pinned);
         let with_errors = crate::responses::failing_routes(objects, scope);
         let with_errors = Vec::from_iter(with_errors.iter().map(|key| key.object().source()));

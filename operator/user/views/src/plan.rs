@@ -60,16 +60,8 @@ impl Inspector {
             .into_iter()
             .for_each(|(key, problem)| after.entry(key).or_default().push(problem));
 
-        let keys = objects.clone();
-        let (snapshot, held) = self.inspect(move |of| {
-            let held = keys.iter().filter_map(|key| {
-                Some(format!(
-                    "{key}: an earlier version is served now: {}",
-                    of.planner.versions().holds().notice(key)?.1.message
-                ))
-            });
-            (of.snapshot.clone(), Vec::from_iter(held))
-        })?;
+        let snapshot = self.inspect(|of| of.snapshot.clone())?;
+        let held = self.notes_about_holds(drafts, &drafted)?;
         let (mut states, mut is_partial) = ([State::new(), State::new()], is_partial);
         let mut add = |states: &mut [State; 2], gateway: &GatewayKey, areas| {
             let committed = snapshot

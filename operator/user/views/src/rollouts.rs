@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use api::{ObjectKey, Revision};
+use api::{ObjectKey, Revision, Timestamp};
 use api_admin::rollout::{
     HeldObject, LISTED_MAX, ObjectDiff, RevisionDiff, RollbackPlan, Rollouts,
 };
+use api_admin::version::VersionRecord;
 use api_admin::{Action, Scope};
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_objects::version::{Version, difference};
-use operator_versions::{Notice, check_revision};
+use operator_versions::check_revision;
 
 use crate::inspector::{Busy, Inspector};
 
@@ -201,20 +202,14 @@ impl Inspector {
     pub fn held_diff(&self, scope: &Scope, subject: ObjectKey) -> Result<RevisionDiff, Busy> {
         let scope = scope.only(&subject.namespace);
         let (snapshot, newest, total) = self.inspect(move |objects| {
-            let versions = objects.planner.versions();
-            let held = versions
-                .holds()
-                .held_objects()
-                .map(|(key, _)| key)
-                .filter(|key| {
-                    scope.contains(&key.namespace)
-                        && (**key == subject
-                            || versions.holds().rollback_of(key).as_ref() == Some(&subject))
-                });
+            let records = objects.planner.records();
+            let held = records.held().map(|(key, _)| key).filter(|key| {
+                scope.contains(&key.namespace)
+                    && (**key == subject || records.rollback_of(key).as_ref() == Some(&subject))
+            });
             let held = Vec::from_iter(held);
             let listed = held.iter().take(LISTED_MAX);
-            let newest =
-                listed.filter_map(|key| Some(((*key).clone(), versions.holds().notice(key)?.0)));
+            let newest = listed.filter_map(|key| Some(((*key).clone(), records.hold(key)?.newest)));
             (objects.snapshot.clone(), Vec::from_iter(newest), held.len())
         })?;
         let (keys, newest): (Vec<_>, Vec<_>) = newest.into_iter().unzip();
@@ -224,58 +219,72 @@ impl Inspector {
         Ok(diff)
     }
 
+    /// Returns the records of those of these objects that have one.
+    ///
     /// # Errors
     /// [`Busy`].
-    pub fn rollouts(&self, scope: &Scope) -> Result<Rollouts, Busy> {
+    pub fn version_records(
+        &self,
+        scope: &Scope,
+        mut keys: Vec<ObjectKey>,
+    ) -> Result<Vec<VersionRecord>, Busy> {
+        keys.retain(|key| scope.contains(&key.namespace));
+        self.inspect(move |objects| {
+            let records = objects.planner.records();
+            keys.iter()
+                .filter_map(|key| records.of(objects.snapshot, key))
+                .collect()
+        })
+    }
+
+    /// Cost: O(objects with a record).
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn rollouts(&self, scope: &Scope, now: Timestamp) -> Result<Rollouts, Busy> {
         let scope = scope.clone();
         self.inspect(move |objects| {
-            let (planner, is_visible) = (objects.planner, |key: &&ObjectKey| {
-                scope.contains(&key.namespace)
+            let (records, snapshot) = (objects.planner.records(), objects.snapshot);
+            let is_visible = |key: &&ObjectKey| scope.contains(&key.namespace);
+            let record = |key| records.of(snapshot, key);
+            let held = || records.held().map(|(key, _)| key).filter(is_visible);
+            let held_rows = held().take(LISTED_MAX).filter_map(|key| {
+                let hold = records.hold(key)?;
+                Some(HeldObject {
+                    object: key.into(),
+                    reason: hold.reason.to_string(),
+                    message: hold.cause.message,
+                })
             });
-            let row = |key: &ObjectKey, notice: Notice| HeldObject {
-                object: key.into(),
-                reason: notice.reason.to_string(),
-                message: notice.message,
-            };
-            let held = || {
-                planner
-                    .versions()
-                    .holds()
-                    .held_objects()
-                    .map(|(key, _)| key)
-                    .filter(is_visible)
-            };
             // The message of a stage can name any of its objects.
-            let stages = planner.versions().holds().stage_reports().filter(|stage| {
+            let stages = records.stages().filter(|stage| {
                 stage
                     .objects
                     .iter()
                     .all(|one| scope.contains(&one.namespace))
             });
-            let rollbacks = objects
-                .index()
-                .rollbacks()
-                .keys()
-                .filter(is_visible)
-                .take(LISTED_MAX);
+            let rollbacks = objects.index().rollbacks().keys().filter(is_visible);
+            let rollbacks = records.rollbacks(rollbacks.take(LISTED_MAX)).into_iter();
+            let rollbacks = rollbacks.map(|(key, rollback)| HeldObject {
+                object: key.into(),
+                reason: rollback.reason.to_string(),
+                message: rollback.message,
+            });
+            let earlier = records.earlier(snapshot, |key| is_visible(&key));
+            let ended = records.recently_ended(now).into_iter().filter(is_visible);
             Rollouts {
-                epoch: objects.snapshot.epoch().to_string(),
-                oldest_revision: objects
-                    .snapshot
+                epoch: snapshot.epoch().to_string(),
+                oldest_revision: snapshot
                     .history()
                     .oldest(|namespace| scope.contains(namespace))
                     .map(|revision| revision.0),
                 stages: stages.take(LISTED_MAX).cloned().collect(),
-                held: held()
-                    .take(LISTED_MAX)
-                    .filter_map(|key| Some(row(key, planner.versions().holds().notice(key)?.1)))
-                    .collect(),
+                held: held_rows.collect(),
                 held_total: held().count(),
-                rollbacks: rollbacks
-                    .filter_map(|key| {
-                        Some(row(key, planner.versions().holds().rollback_notice(key)?.0))
-                    })
-                    .collect(),
+                rollbacks: rollbacks.collect(),
+                earlier: earlier.keys().take(LISTED_MAX).filter_map(record).collect(),
+                earlier_total: earlier.len(),
+                ended: ended.take(LISTED_MAX).filter_map(record).collect(),
             }
         })
     }

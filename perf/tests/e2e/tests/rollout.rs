@@ -623,3 +623,103 @@ fn a_rollback_to_a_missing_backend_fails_and_status_reports_it() {
         assert_has(&site.run(&command).unwrap_err(), "has a problem");
     }
 }
+
+/// The record of a route in `rollout`, once it has its time.
+fn record_of(site: &Site, list: &str, name: &str) -> Value {
+    wait_for(&format!("{name} in {list}"), || {
+        let all: Value = serde_json::from_str(&site.run("rollout -o json").ok()?).ok()?;
+        let mut records = all[list].as_array()?.iter();
+        let record = records.find(|one| one["object"]["name"] == name && one["sinceMs"].is_u64());
+        record.cloned()
+    })
+}
+
+#[test]
+fn all_commands_agree_about_a_pin_an_ended_pin_and_a_rejected_route_across_a_restart() {
+    const CORS: &str = "filters: [{type: CORS, cors: {allowOrigins: ['https://a.test']}}]";
+    let site = Site::start("Direct", &three_routes(V1), "");
+    let good = site.revision();
+    let routes = |b: &str, c: &str| {
+        [("shop/a", V2), ("blog/b", b), ("other/c", c)]
+            .map(|(key, rule)| route(key, rule))
+            .concat()
+    };
+    site.write(&routes(V2, V1));
+    site.wait_for_answers("v2 v2 v1");
+    site.run(&format!("rollback {good} --tenant acme")).unwrap();
+
+    let plan = |rule: &str| {
+        let draft = site.draft(&route("blog/b", rule));
+        let result = site.run(&format!("plan -f {draft}"));
+        result.unwrap_or_else(|text| text)
+    };
+    let restricted = format!("{CORS}, {V2}");
+    assert_has(&plan(V2), "This edit keeps the pin");
+    assert_has(&plan(&restricted), "this edit ends the pin of Rollback");
+
+    site.write(&routes(&restricted, &format!("typo: 1, {V2}")));
+    site.wait_for_answers("v1 v2 v1");
+    let records = || {
+        [("earlier", "a"), ("ended", "b"), ("earlier", "c")]
+            .map(|(list, name)| record_of(&site, list, name))
+    };
+    let check = || {
+        let output = |line: &str| site.run(line).unwrap_or_else(|text| text);
+        let (status, rollout) = (output("status"), site.json("rollout"));
+        let generations = "generation 1 is served; the newest is 2";
+        for (name, namespace, cause) in [("a", "shop", "Pinned"), ("c", "other", "LastValid")] {
+            let object = format!("HTTPRoute {namespace}/{name}");
+            let route = format!("httproute/{name} -n {namespace}");
+            assert_has(&output(&format!("get {route}")), generations);
+            let description = output(&format!("describe {route}"));
+            assert_has(&description, &format!("{generations}\ncause: {cause}: "));
+            assert_has(&description, &format!("Service {namespace}/v1:80"));
+            let newest = format!("Service {namespace}/v2:80");
+            assert!(!description.contains(&newest), "{description}");
+            assert_has(
+                &output(&format!("explain {name}.test:8080/")),
+                &format!("{object}: {generations}. {cause}: "),
+            );
+            assert_has(&status, &format!("{object}: {generations} ({cause})"));
+        }
+        assert_eq!(
+            [&rollout["heldTotal"], &rollout["earlierTotal"]],
+            [&json!(1), &json!(2)]
+        );
+        let end = "no longer pins it: with the earlier version, requests would lose a restriction";
+        for line in ["rollout", "describe httproute/b -n blog"] {
+            assert_has(&output(line), end);
+        }
+        site.wait_for_output("get httproute/b -n blog -o wide", end);
+        assert_has(&status, "the pin of HTTPRoute blog/b has ended");
+        assert_has(&status, &format!("revision {good}: 0 (at first 1)"));
+    };
+    let before = records();
+    check();
+
+    let operator = site.up.operator().unwrap()["pid"].clone();
+    site.up.shell(&format!("kill -9 {operator}"));
+    wait_for("the next operator", || {
+        let next = site.up.operator()?;
+        (next["pid"] != operator).then_some(())
+    });
+    assert_eq!(records(), before);
+    check();
+}
+
+#[test]
+fn a_plan_tells_whether_an_edit_skips_its_stage() {
+    let site = Site::start("Staged", &three_routes(V1), "");
+    let closed = "filters: [{type: RequestRedirect, requestRedirect: {scheme: https}}]";
+    for (key, rule, note) in [
+        ("shop/a", V2, Some("this edit waits for a stage")),
+        ("shop/a", closed, Some("this edit skips its stage")),
+        ("other/c", closed, None),
+    ] {
+        let draft = site.draft(&route(key, rule));
+        let result = site.run(&format!("plan -f {draft}"));
+        let plan = result.unwrap_or_else(|text| text);
+        assert_has(&plan, note.unwrap_or(key));
+        assert_eq!(plan.contains("this edit"), note.is_some(), "{plan}");
+    }
+}

@@ -10,6 +10,7 @@ use operator_index::Index;
 use operator_ingress::Served;
 use operator_neighbourhood::Model;
 use operator_objects::Unread;
+use operator_translate::status::{gateway_object, listener_set_object};
 use operator_translate::{Changes, Translation};
 
 use super::{LastGood, policies};
@@ -64,6 +65,24 @@ impl<'a> Kept<'a> {
                 .values()
                 .any(|entries| entries.range(rules.clone()).next().is_some())
         })
+    }
+
+    /// The Gateways, ListenerSets and routes whose committed entries stay. An object can come
+    /// several times. Cost: O(kept entries).
+    pub fn objects(self) -> impl Iterator<Item = ObjectKey> {
+        let last_good = self.last_good;
+        let listeners = last_good.listeners.values().flatten();
+        let sets = listeners.filter_map(|listener| match &listener.owner {
+            ListenerOwner::ListenerSet(set) => Some(listener_set_object(set)),
+            ListenerOwner::Gateway => None,
+        });
+        let entries = last_good.entries.values().flat_map(BTreeMap::keys);
+        let routes = entries.filter_map(|key| match key {
+            GatewayEntryKey::Rule(route, _) => Some(route.object()),
+            _ => None,
+        });
+        let gateways = last_good.gateways.iter().map(gateway_object);
+        gateways.chain(sets).chain(routes)
     }
 
     /// Whether the committed settings of a tenant stay, because its Tenant cannot be read.

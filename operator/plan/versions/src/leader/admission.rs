@@ -140,7 +140,7 @@ impl Leader {
     }
 
     /// The batch or the stage for which a new live version waits.
-    fn reason_to_wait(
+    pub(super) fn reason_to_wait(
         &self,
         context: Context<'_>,
         key: &ObjectKey,

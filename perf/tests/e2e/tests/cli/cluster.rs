@@ -148,10 +148,10 @@ fn no_command_fetches_the_objects_of_other_tenants() {
         cost(&server, "wait gateway --all -A", "Gateway other-7/g7").0,
         1
     );
-    // The pods, one forwarded port, the role of the replica, the search, the entries, two backends and the problems.
+    // The pods, one forwarded port, the role of the replica, the search, the entries, two backends, the problems and the version records.
     assert_eq!(
         cost(&server, "explain shop.team-a.test/cart", "shop-v2").0,
-        8
+        9
     );
     let routes = server.run("get httproute -A -o name").unwrap();
     assert_eq!(
@@ -159,7 +159,7 @@ fn no_command_fetches_the_objects_of_other_tenants() {
         3 + 5 * OTHER_GATEWAYS + LARGE_ROUTES
     );
 
-    // All listeners for all hosts take this host. Ten of their Gateways are explained, each from its entries and its problems.
+    // All listeners for all hosts take this host. Ten of their Gateways are explained, each from its entries, problems and version records.
     assert_eq!(
         cost(
             &server,
@@ -167,7 +167,7 @@ fn no_command_fetches_the_objects_of_other_tenants() {
             "32 more Gateways take this request too"
         )
         .0,
-        4 + 10 * 2
+        4 + 10 * 3
     );
     let large = format!("explain r259.g{OTHER_GATEWAYS}.test");
     let expected = format!("HTTPRoute other-{OTHER_GATEWAYS}/r259");

@@ -261,6 +261,7 @@ fn check_facts(state: &RoutingSnapshot, is_sharded: bool) -> Checked {
                 | Fact::Tenant(_)
                 | Fact::Requests(_)
                 | Fact::RetiredPort(_)
+                | Fact::VersionNote(_)
                 | Fact::Pin(Pin::Reverted { .. }, _)
         );
         ensure(needed.remove(&key) || is_lasting, || {

@@ -66,6 +66,10 @@ outcomes: Array<Share>,
  */
 problems: Array<string>,
 /**
+ * The records of the Gateway, the route and the policies, if an earlier version is served.
+ */
+versions: Array<VersionRecord>,
+/**
  * Why other rules are not selected, the closest first.
  */
 similarRules: Array<SimilarRule>,
@@ -181,6 +185,11 @@ latencyPercent: number,
  * The latency above which a request is slow.
  */
 latencyMs: number, };
+
+/**
+ * The causes of an earlier version.
+ */
+export type Cause = "Pinned" | "Reverted" | "Staged" | "BatchIncomplete" | "KeptRules" | "LastCertificate" | "LastValid" | "Unread" | "Fallback" | "PreviousTargets";
 
 /**
  * A certificate of a listener.
@@ -711,7 +720,11 @@ rollout: Rollout | null,
 /**
  * Set if an earlier version is served on purpose.
  */
-hold: Hold | null, };
+hold: Hold | null,
+/**
+ * Set if an earlier version is served for any cause, or if a hold has ended.
+ */
+version?: VersionRecord, };
 
 /**
  * An object with the reason of its condition.
@@ -1468,7 +1481,19 @@ heldTotal: number,
 /**
  * The Rollbacks, each with the reason and the message of its condition Accepted.
  */
-rollbacks: Array<HeldObject>, };
+rollbacks: Array<HeldObject>,
+/**
+ * The first objects that are served in an earlier version for any cause, with the held ones.
+ */
+earlier: Array<VersionRecord>,
+/**
+ * The number of all such objects.
+ */
+earlierTotal: number,
+/**
+ * The objects whose hold has ended in the last 24 hours, the latest first.
+ */
+ended: Array<VersionRecord>, };
 
 /**
  * A backend of a route.
@@ -2060,3 +2085,63 @@ total: number, };
  * What happens to a setting, from the best to the worst.
  */
 export type Verdict = "equal" | "ignored" | "changed" | "omitted" | "refused";
+
+/**
+ * One reason why the newest version of an object is not served.
+ */
+export type VersionCause = {
+/**
+ * The kind of the reason.
+ */
+cause: Cause,
+/**
+ * The details, and what to do.
+ */
+message: string,
+/**
+ * Whether the owner of the object must act.
+ */
+isProblem: boolean,
+/**
+ * The Rollback that pins the object.
+ */
+rollback: ObjectRef | null, };
+
+/**
+ * The record of an object that is served in an earlier version, or whose hold has ended.
+ *
+ * `/api/v1/versions?object=KIND/NAMESPACE/NAME` returns a list of them. An object without a
+ * record has no earlier version in service.
+ */
+export type VersionRecord = {
+/**
+ * The object.
+ */
+object: ObjectRef,
+/**
+ * False if the object is held and has no earlier version, such as a new member of a batch.
+ */
+isServed: boolean,
+/**
+ * The generation that shards serve, except the canary shard of a stage. `None` if it is not
+ * known, and for a kind without generations.
+ */
+servedGeneration: number | null,
+/**
+ * `None` if the newest version is deleted or unread, and for a kind without generations.
+ */
+newestGeneration: number | null,
+/**
+ * When the first cause began, or else when the hold ended, in milliseconds since the Unix
+ * epoch. It is exact to a second, and `None` if it is not known.
+ */
+sinceMs: number | null,
+/**
+ * Why the newest version is not served. A hold comes first. Empty if that version is served.
+ */
+causes: Array<VersionCause>,
+/**
+ * Why the last hold has ended, until the object changes again. `None` while there are causes
+ * that hold the object.
+ */
+endOfHold: string | null, };

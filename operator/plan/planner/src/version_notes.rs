@@ -1,0 +1,28 @@
+//! Gives access to the version records, and keeps their notes up to date.
+
+use api::Timestamp;
+use api_snapshot::RoutingSnapshot;
+
+use crate::plan::Plan;
+use crate::planner::Planner;
+use crate::records::{Records, Room};
+
+impl Planner {
+    /// Returns the version records. Only a leader has those of holds.
+    pub fn records(&self) -> Records<'_> {
+        Records::new(&self.versions, &self.journal)
+    }
+
+    /// Updates the times of the version records, and plans the notes that are not stored yet. Call
+    /// it each second. Cost: that of [`Records::earlier`].
+    pub fn plan_version_notes(&mut self, committed: &RoutingSnapshot, now: Timestamp) -> Plan {
+        let mut room = Room::default();
+        let earlier = self.records().earlier(committed, |key| room.admit(key));
+        self.journal.update(committed, &earlier, &room, now)
+    }
+
+    /// Returns the number of earlier versions that have no note because of the bounds.
+    pub fn dropped_version_notes(&self) -> usize {
+        self.journal.dropped()
+    }
+}
