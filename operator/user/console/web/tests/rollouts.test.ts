@@ -68,7 +68,7 @@ test('a change is shown, undone after a confirmation of its lost restriction, an
   await dialog.getByLabel('I accept').check();
   await undo.click();
   await shows(region('Rollbacks'), 'Pinned', `team-a/undo-${revision}`);
-  await shows(region('Held objects'), 'HTTPRoute team-a/blog', 'TrafficPolicy team-a/blog');
+  await shows(region('Held objects'), 'HTTPRoute team-a/blog', 'TrafficPolicy team-a/blog', /Generation \d+ is served/);
   await answers('blog', 200);
   await answers('news', 200);
   assert.match(await up.read('blog.yaml'), /absent/);
@@ -79,6 +79,7 @@ test('a change is shown, undone after a confirmation of its lost restriction, an
   await dialog.getByRole('button', { name: 'Release' }).click();
   await shows(region('Rollbacks'), 'No Rollbacks');
   await shows(region('Held objects'), 'No object is held');
+  await shows(region('Ended holds'), 'HTTPRoute team-a/blog', 'its Rollback has ended');
   await answers('blog', 500);
 });
 

@@ -3,6 +3,7 @@
   import type { Answer } from '../../api/types';
   import { t } from '../../i18n';
   import ObjectLink from '../../parts/ObjectLink.svelte';
+  import ServedVersion from '../../parts/ServedVersion.svelte';
   import Badge from '../../ui/Badge.svelte';
   import Card from '../../ui/Card.svelte';
   import Notice from '../../ui/Notice.svelte';
@@ -92,6 +93,9 @@
 
   <div class="stack">
     {#if answer.problems.length}<Notice tone="warn" title={t.nav.problems}>{@render sentences(answer.problems)}</Notice>{/if}
+    {#each answer.versions as record, index (index)}
+      <Notice tone="warn" title={t.version.title}><ServedVersion {record} withObject /></Notice>
+    {/each}
     {#if answer.assumptions.length}<Notice title={t.explain.assumptions}>{@render sentences(answer.assumptions)}</Notice>{/if}
     <Card title={t.explain.similar} description={t.explain.similarText(answer.gateway)} flush>
       <ul class="list">

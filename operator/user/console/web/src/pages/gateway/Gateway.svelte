@@ -7,6 +7,7 @@
   import { t } from '../../i18n';
   import { count, percent } from '../../i18n/format';
   import HealthNotice from '../../parts/HealthNotice.svelte';
+  import ServedVersion from '../../parts/ServedVersion.svelte';
   import { budgetTone, gatewayRates } from '../../parts/judge';
   import { listQuery } from '../../parts/listQuery';
   import RateStats from '../../parts/RateStats.svelte';
@@ -81,6 +82,9 @@
     {const more = $derived(detail.routes.total - detail.routes.items.length)}
     {#if row.foreign}<Notice tone="neutral" icon="hidden">{t.gateway.foreign}</Notice>{/if}
     {#if row.health && row.health.state !== 'live'}<HealthNotice health={row.health} />{/if}
+    {#if row.health?.version}
+      <Card title={t.version.title}><ServedVersion record={row.health.version} shown={row.health.messages} /></Card>
+    {/if}
     {#if rates}
       <Stats>
         <RateStats {rates} />

@@ -5,6 +5,7 @@
   import { live } from '../../app/live.svelte';
   import { t } from '../../i18n';
   import ObjectLink from '../../parts/ObjectLink.svelte';
+  import ServedVersion from '../../parts/ServedVersion.svelte';
   import Badge from '../../ui/Badge.svelte';
   import Button from '../../ui/Button.svelte';
   import Card from '../../ui/Card.svelte';
@@ -22,6 +23,8 @@
     interrupted: 'warn',
   };
   const REASON_TONES: Record<string, Tone> = { Pinned: 'warn', Reverted: 'bad', Invalid: 'bad', Expired: 'neutral' };
+  /** Each stage that passes ends a hold. */
+  const ENDED_MAX = 20;
 
   const view = live(() => api.rollouts());
   const reasons: Record<string, string> = $derived(t.rollouts.reasons);
@@ -50,7 +53,9 @@
 {:else if !view.data}
   <Card flush><Skeleton lines={6} /></Card>
 {:else}
-  {const { rollbacks, stages, held, heldTotal, oldestRevision } = $derived(view.data)}
+  {const { rollbacks, stages, held, heldTotal, earlier, earlierTotal, ended, oldestRevision } = $derived(view.data)}
+  {const records = $derived(new Map(earlier.map((record) => [objectKey(record.object), record])))}
+  {const others = $derived(earlier.filter(({ causes }) => !causes.some(({ cause }) => cause in reasons)))}
   <div class="stack">
     <Card title={t.rollouts.rollbacks} description={oldestRevision === null ? undefined : t.rollouts.oldest(oldestRevision)} flush>
       <ul class="list">
@@ -92,11 +97,36 @@
     <Card title={t.rollouts.held} description={t.rollouts.heldText} flush>
       <ul class="list">
         {#each held as one (objectKey(one.object))}
-          <li>{@render condition(one)}</li>
+          {const record = $derived(records.get(objectKey(one.object)))}
+          <li>
+            {#if record}<ServedVersion {record} withObject />{:else}{@render condition(one)}{/if}
+          </li>
         {:else}
           <li class="muted">{t.rollouts.noHeld}</li>
         {/each}
         {#if heldTotal > held.length}<li class="small muted">{t.common.more(heldTotal - held.length)}</li>{/if}
+      </ul>
+    </Card>
+    <Card title={t.version.others} description={t.version.othersText} flush>
+      <ul class="list">
+        {#each others as record (objectKey(record.object))}
+          <li><ServedVersion {record} withObject /></li>
+        {:else}
+          {#if earlierTotal === heldTotal}<li class="muted">{t.version.noOthers}</li>{/if}
+        {/each}
+        {#if earlierTotal - heldTotal > others.length}
+          <li class="small muted">{t.common.more(earlierTotal - heldTotal - others.length)}</li>
+        {/if}
+      </ul>
+    </Card>
+    <Card title={t.version.endedHolds} description={t.version.endedHoldsText} flush>
+      <ul class="list">
+        {#each ended.slice(0, ENDED_MAX) as record (objectKey(record.object))}
+          <li><ServedVersion {record} withObject /></li>
+        {:else}
+          <li class="muted">{t.version.noEndedHolds}</li>
+        {/each}
+        {#if ended.length > ENDED_MAX}<li class="small muted">{t.common.more(ended.length - ENDED_MAX)}</li>{/if}
       </ul>
     </Card>
   </div>

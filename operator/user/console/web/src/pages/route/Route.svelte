@@ -14,6 +14,7 @@
   import ObjectLink from '../../parts/ObjectLink.svelte';
   import { portLabels } from '../../parts/ports';
   import RecentChanges from '../../parts/RecentChanges.svelte';
+  import ServedVersion from '../../parts/ServedVersion.svelte';
   import TrafficChart from '../../parts/TrafficChart.svelte';
   import When from '../../parts/When.svelte';
   import Badge from '../../ui/Badge.svelte';
@@ -110,6 +111,9 @@
       <HeldVersion {object} health={route.health} />
     {:else if route.health.state !== 'live' || !findings.length}
       <HealthNotice health={route.health} />
+    {/if}
+    {#if route.health.version}
+      <Card title={t.version.title}><ServedVersion record={route.health.version} shown={route.health.messages} /></Card>
     {/if}
     <Canaries {object} {rules} backends={responses.backends} editable={!route.health.hold && object.kind !== 'Ingress'} />
     {#if responses.requests}<Responses {responses} />{/if}
