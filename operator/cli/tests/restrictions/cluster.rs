@@ -171,10 +171,7 @@ impl Cluster {
     }
 
     pub(super) fn suffer(mut self, fault: &Fault) -> Self {
-        let input = Input::Events {
-            events: fault.event().into_iter().collect(),
-            has_other_unread: false,
-        };
+        let input = Input::events(fault.event().into_iter().collect());
         let change = self.planner.apply(&self.committed, input).unwrap();
         self.commit(change.plan);
         self
@@ -215,7 +212,9 @@ impl Cluster {
         }
         planner.restore(&committed);
         if restores_specs {
-            planner.versions_mut().restore_specs(&committed, &unread);
+            planner
+                .versions_mut()
+                .restore_holds_and_specs(&committed, &unread);
         }
         let change = planner.reconcile(&committed, &unread);
         let mut cluster = Self {
