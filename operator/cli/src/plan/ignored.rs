@@ -28,9 +28,9 @@ pub(super) struct Ignore {
     /// A kind of another project, a file or folder, or files such as *.tf, whose changes cannot affect requests. Can be repeated
     #[arg(long = "ignore", value_name = "KIND|PATH", value_delimiter = ',')]
     names: Vec<String>,
-    /// Count each change of an object of another project, or of an unrendered file, as not known
-    #[arg(long)]
-    strict: bool,
+    /// Assume that changed objects of other projects and unrendered files have no effect if they mention nothing that routing reads
+    #[arg(long = "ignore-unrelated")]
+    trusts_content: bool,
     /// The files with invalid documents that no deployer reads.
     #[arg(skip)]
     unrelated: BTreeSet<String>,
@@ -84,10 +84,11 @@ pub(super) fn changes(
             }
         }
     }
-    let reach = Reach::of(sides).filter(|_| !ignore.strict);
+    let reach = Reach::of(sides).filter(|_| ignore.trusts_content);
     let mut findings = Findings::default();
     findings.add_unread(sides, reach.as_ref(), ignore);
-    let links = (!ignore.strict && !objects.is_empty()).then(|| Links::of(sides, controllers));
+    let links =
+        (ignore.trusts_content && !objects.is_empty()).then(|| Links::of(sides, controllers));
     let mut related = findings.add_objects(objects, links.as_ref());
     let unrelated = reach.as_ref().map(|reach| unrelated_files(sides, reach));
     related.extend(findings.add_settings(settings, unrelated.as_ref()));
@@ -108,7 +109,7 @@ pub(super) fn changes(
         unknown: messages.into_iter().map(not_known).collect(),
         note: (!names.is_empty()).then(|| {
             let names = abridged(names.into_iter().collect());
-            format!("these changes concern nothing that routing reads, so the plan assumes that they have no effect (see --strict): {names}")
+            format!("these changes concern nothing that routing reads, so --ignore-unrelated assumes that they have no effect: {names}")
         }),
         ignore: Ignore { unrelated, ..ignore.clone() },
     }
@@ -143,7 +144,7 @@ impl Findings {
                 let texts: Vec<String> = versions().filter_map(|unread| unread.text()).collect();
                 versions().all(|unread| unread.is_unused) && !reach.covers(&last.name, &texts)
             });
-            let is_for_pods = !ignore.strict
+            let is_for_pods = ignore.trusts_content
                 && old.len() == new.len()
                 && old.iter().zip(new).all(|(old, new)| {
                     let settings = old.settings.as_ref().zip(new.settings.as_ref());

@@ -4,6 +4,12 @@ use super::*;
 
 const ASSUMED: &str = "assumes that they have no effect";
 
+impl Repository {
+    fn plan_ignoring_unrelated(&self, changes: &[(&str, &str)]) -> (i32, String) {
+        self.run_after(changes, "plan --base HEAD --ignore-unrelated")
+    }
+}
+
 fn other(kind: &str, name: &str, spec: &str) -> String {
     object("example.com/v1", kind, name, &format!("spec: {{{spec}}}"))
 }
@@ -29,7 +35,7 @@ fn deployed(files: &[(&str, &str)]) -> Repository {
 #[test]
 fn the_content_of_an_object_decides_whether_it_matters() {
     let repository = Repository::protected(&[]);
-    let plan = |text: &str| repository.plan(&[("new.yaml", text)]);
+    let plan = |text: &str| repository.plan_ignoring_unrelated(&[("new.yaml", text)]);
     for harmless in [
         other("Database", "db", "instances: 2, host: db.shop.svc"),
         other("Rule", "a", "groups: [{alert: Down}]"),
@@ -37,12 +43,7 @@ fn the_content_of_an_object_decides_whether_it_matters() {
         other("WideNetworkPolicy", "a", "ingress: [{from: all}]"),
     ] {
         expect(plan(&harmless), 0, &[NO_EFFECT, ASSUMED]);
-        let strict = "plan --base HEAD --strict";
-        expect(
-            repository.run_after(&[("new.yaml", &harmless)], strict),
-            3,
-            &[],
-        );
+        expect(repository.plan(&[("new.yaml", &harmless)]), 3, &[]);
     }
     for related in [
         other("Dashboard", "a", "ingress: {enabled: true}"),
@@ -98,7 +99,7 @@ fn an_object_matters_if_either_state_connects_it_with_routing() {
             ("a.yaml", &old),
         ];
         expect(
-            Repository::new(&files).plan(&[("a.yaml", &new)]),
+            Repository::new(&files).plan_ignoring_unrelated(&[("a.yaml", &new)]),
             3,
             &["shop/a"],
         );
@@ -123,12 +124,16 @@ fn an_object_that_writes_a_secret_matters_through_that_secret() {
         (other("Copy", "a", "target: {name: database}"), 0),
         (certificate.clone(), 0),
     ] {
-        expect(repository.plan(&[("a.yaml", &text)]), code, &[]);
+        expect(
+            repository.plan_ignoring_unrelated(&[("a.yaml", &text)]),
+            code,
+            &[],
+        );
     }
     repository.write(&[("a.yaml", &certificate)]);
     repository.commit();
     expect(
-        repository.plan(&[("a.yaml", "")]),
+        repository.plan_ignoring_unrelated(&[("a.yaml", "")]),
         3,
         &["may provide a certificate"],
     );
@@ -168,7 +173,7 @@ fn only_the_pods_of_a_remote_chart_can_change_without_a_doubt() {
         ),
     ] {
         expect(
-            repository.plan(&[("app.yaml", &text.replace(old, new))]),
+            repository.plan_ignoring_unrelated(&[("app.yaml", &text.replace(old, new))]),
             code,
             &[part],
         );
@@ -194,10 +199,9 @@ fn known_deployers_decide_which_files_can_be_read() {
         ("other/values.yaml", "route:\n  hostnames: [a.test]\n", 3),
         (".sourceignore", "shop\n", 3),
     ] {
-        let (found, output) = repository.plan(&[(name, text)]);
+        let (found, output) = repository.plan_ignoring_unrelated(&[(name, text)]);
         assert_eq!(found, code, "{name}: {output}");
-        let strict = repository.run_after(&[(name, text)], "plan --base HEAD --strict");
-        expect(strict, 3, &[name]);
+        expect(repository.plan(&[(name, text)]), 3, &[name]);
     }
 }
 
@@ -227,7 +231,7 @@ fn a_deployer_that_is_not_followed_can_read_the_files_that_it_names() {
         ("argo/test.sh", 0),
         ("lib/a.k", 3),
     ] {
-        let (found, output) = repository.plan(&[(name, "a: 1\n")]);
+        let (found, output) = repository.plan_ignoring_unrelated(&[(name, "a: 1\n")]);
         assert_eq!(found, code, "{name}: {output}");
     }
 }
@@ -247,7 +251,7 @@ fn another_controller_reads_only_its_own_annotations_of_a_route() {
             "metadata: {",
             &format!("metadata: {{annotations: {{{name}: a}}, "),
         );
-        let (found, output) = repository.plan(&[(file, &text)]);
+        let (found, output) = repository.plan_ignoring_unrelated(&[(file, &text)]);
         assert_eq!(found, code, "{name}: {output}");
     }
 }
@@ -263,7 +267,7 @@ fn a_problem_whose_cause_is_in_the_manifests_is_certain() {
     ] {
         let route = ROUTE.replace(old, new);
         expect(
-            repository.plan(&[("route.yaml", &route)]),
+            repository.plan_ignoring_unrelated(&[("route.yaml", &route)]),
             code,
             &["Problems:"],
         );
