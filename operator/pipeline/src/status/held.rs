@@ -31,10 +31,11 @@ pub(super) fn with_notice(
                 .flatten()
                 .filter(|one| one["type"] == types::PROPAGATED)
             {
-                condition["message"] = json!(format!(
-                    "{}; {result}",
-                    condition["message"].as_str().unwrap_or_default()
-                ));
+                // A new leader keeps the written message, which has the result already.
+                let message = condition["message"].as_str().unwrap_or_default();
+                if !message.contains(result) {
+                    condition["message"] = json!(format!("{message}; {result}"));
+                }
             }
         }
         return status;

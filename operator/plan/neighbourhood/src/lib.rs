@@ -54,7 +54,7 @@ pub struct Neighbourhood {
     /// Secrets that the drafts create, or that the operator has not read; each with whether it must contain a certificate.
     pub stand_ins: BTreeMap<ObjectKey, bool>,
     new_secrets: Vec<ObjectKey>,
-    has_endpoints: bool,
+    is_for_drafts: bool,
     /// Whether objects were left out.
     pub is_partial: bool,
 }
@@ -95,7 +95,7 @@ impl Drafts {
         let others =
             Replacements::from_iter(written.chain(deleted.iter().map(|key| (key.clone(), None))));
         let mut neighbourhood = Neighbourhood::empty(model);
-        (neighbourhood.new_secrets, neighbourhood.has_endpoints) = (secrets.to_vec(), true);
+        (neighbourhood.new_secrets, neighbourhood.is_for_drafts) = (secrets.to_vec(), true);
         neighbourhood.gather(model, &[&others], others.keys().cloned().collect());
         let namespaces = others.keys().map(|key| &key.namespace);
         let tenants: BTreeSet<TenantId> = namespaces
@@ -181,7 +181,7 @@ impl Neighbourhood {
             objects_max: OBJECTS_MAX,
             stand_ins: BTreeMap::new(),
             new_secrets: Vec::new(),
-            has_endpoints: false,
+            is_for_drafts: false,
             is_partial: false,
         }
     }
@@ -495,6 +495,12 @@ impl Neighbourhood {
                 Reference::Filter(filter) => vec![filter],
                 Reference::Data(data) => vec![data.clone()],
                 Reference::Service(name) => vec![Kind::Service.object(own, name)],
+                // Without another selected object, a draft would seem to leave the selector empty.
+                Reference::Target(target) if self.is_for_drafts && target.selector.is_some() => {
+                    let mut selected = index.objects_of(own, target).map(target_key);
+                    let other = selected.find(|other| !self.replaced.contains(other));
+                    other.into_iter().collect()
+                }
                 // A policy that stays unchanged needs only the targets that are here for another reason.
                 Reference::Target(_) => Vec::new(),
             });
@@ -541,7 +547,7 @@ impl Neighbourhood {
                 }
             }
         }
-        if self.has_endpoints && matches!(object, Object::Service(_)) {
+        if self.is_for_drafts && matches!(object, Object::Service(_)) {
             let service = ServiceKey::new(own, &key.name);
             needed.extend(
                 index

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{GatewayKey, Kind};
+use api::{GatewayKey, Kind, RouteKey};
 use api_snapshot::{GatewayEntry, GatewayEntryKey, Level};
 use operator_effects::{Areas, SharedHost, State};
 use operator_index::{Dirty, Index};
@@ -78,9 +78,7 @@ impl Model {
         self.translation.assume_guests(surroundings.guests.clone());
         self.translation
             .update_without_entries(&self.index, Dirty::all(&self.index));
-        let translation = &self.translation;
-        self.index
-            .settle_fallbacks([], |route| translation.falls_back(route), |_, _| false);
+        self.settle_fallbacks([]);
     }
 
     /// Applies changes as the operator would.
@@ -90,7 +88,17 @@ impl Model {
             dirty.merge(self.index.apply(event));
         }
         self.ingresses.update(&mut self.index, &mut dirty);
-        self.translation.update(&self.index, dirty)
+        let changes = self.translation.update(&self.index, dirty);
+        self.settle_fallbacks(changes.statuses.iter().filter_map(RouteKey::of));
+        changes
+    }
+
+    /// The index keeps the previous version of each changed route until it knows that the
+    /// translation does not serve that.
+    fn settle_fallbacks(&mut self, others: impl IntoIterator<Item = RouteKey>) {
+        let falls_back = |route: &RouteKey| self.translation.falls_back(route);
+        self.index
+            .settle_fallbacks(others, falls_back, |_, _| false);
     }
 
     /// The entries of all its Gateways.

@@ -691,6 +691,8 @@ fn all_commands_agree_about_a_pin_an_ended_pin_and_a_rejected_route_across_a_res
             assert_has(&output(line), end);
         }
         site.wait_for_output("get httproute/b -n blog -o wide", end);
+        let stored = output("get httproute/b -n blog -o json");
+        assert_eq!(stored.matches(end).count(), 1, "{stored}");
         assert_has(&status, "the pin of HTTPRoute blog/b has ended");
         assert_has(&status, &format!("revision {good}: 0 (at first 1)"));
     };
@@ -722,4 +724,37 @@ fn a_plan_tells_whether_an_edit_skips_its_stage() {
         assert_has(&plan, note.unwrap_or(key));
         assert_eq!(plan.contains("this edit"), note.is_some(), "{plan}");
     }
+}
+
+#[test]
+fn a_plan_knows_the_filter_behind_a_typo_and_the_other_routes_of_a_selector() {
+    let others = "---\napiVersion: shardway.dev/v1alpha1\nkind: RouteFilter\nmetadata: {name: language, namespace: shop}\n\
+        spec: {actions: [{requestHeaders: {set: [{name: X-Language, value: en}]}}]}\n\
+        ---\napiVersion: shardway.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {name: small, namespace: shop}\n\
+        spec: {targetSelectors: [{kind: HTTPRoute, matchLabels: {size: small}}], requestBody: {maxSize: 1Mi}}\n";
+    let filtered = |name| {
+        let filter = format!("{{group: shardway.dev, kind: RouteFilter, name: {name}}}");
+        route(
+            "shop/a",
+            &format!("filters: [{{type: ExtensionRef, extensionRef: {filter}}}], {V1}"),
+        )
+    };
+    let labelled =
+        |key| route(key, V1).replace("metadata: {", "metadata: {labels: {size: small}, ");
+    let routes = [
+        filtered("language"),
+        labelled("shop/d"),
+        labelled("shop/e"),
+        route("blog/b", V1),
+        route("other/c", V1),
+    ];
+    let site = Site::start("Staged", &routes.concat(), others);
+    let plan = |manifest: String| {
+        let result = site.run(&format!("plan -f {}", site.draft(&manifest)));
+        result.unwrap_or_else(|text| text)
+    };
+    assert_has(&plan(filtered("langauge")), "this edit waits for a stage");
+    let unlabelled = plan(route("shop/d", V1));
+    assert_has(&unlabelled, "requestBody");
+    assert!(!unlabelled.contains("has the labels"), "{unlabelled}");
 }
