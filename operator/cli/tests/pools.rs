@@ -126,7 +126,7 @@ fn a_plan_tells_a_deleted_pool_from_a_deleted_class() {
 
     let (code, text) = plan(old.clone(), served.clone() + &class("a"), "");
     assert!(
-        !text.contains("loses") && !text.contains("address"),
+        !text.contains("Requests that change") && !text.contains("address"),
         "{text}"
     );
     expect((code, text), 0, &["the Gateway stays where it is served"]);
