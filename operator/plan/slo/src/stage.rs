@@ -49,6 +49,32 @@ pub struct Verdict {
     pub canary: Outcomes,
     /// Those with which they were compared.
     pub baseline: Outcomes,
+    /// The requests of each changed route.
+    pub routes: Vec<(RouteKey, Requests)>,
+}
+
+/// The requests of one route in a stage, or in several attempts of a stage.
+#[derive(Debug, Clone, Copy)]
+pub struct Requests {
+    canary: Traffic,
+    others: Outcomes,
+}
+
+impl Requests {
+    /// Adds a later attempt. Its past has the requests of this one, so it is no baseline.
+    #[must_use]
+    pub fn plus(mut self, later: Self) -> Self {
+        self.canary.during = self.canary.during.plus(later.canary.during);
+        self.others = self.others.plus(later.others);
+        self
+    }
+
+    /// Returns the figures if the canary is worse. `tests` is the number of routes that are judged.
+    pub fn figures_if_worse(self, tests: usize) -> Option<String> {
+        let mut symptoms = [ERRORS, REFUSED, SLOW].into_iter();
+        symptoms
+            .find_map(|symptom| figures_if_worse(self.canary, self.others, symptom, g_min(tests)))
+    }
 }
 
 impl Verdict {
@@ -77,14 +103,18 @@ pub fn judge(
             .iter()
             .filter(|(route, _)| changed.affects_all_routes || changed.routes.contains(route)),
     );
-    let g_min = 2.0 * (ODDS * ((routes.len() + 1) * gateways) as f64).ln();
+    let tests = (routes.len() + 1) * gateways;
+    let g_min = g_min(tests);
     let mut verdict = Verdict::default();
     for (route, traffic) in routes {
         let others = of_others.get(route).copied().unwrap_or_default();
         verdict.is_suspect |= looks_worse(traffic.during, others);
-        let symptom = [ERRORS, REFUSED, SLOW]
-            .into_iter()
-            .find_map(|symptom| figures_if_worse(*traffic, others, symptom, g_min));
+        let requests = Requests {
+            canary: *traffic,
+            others,
+        };
+        verdict.routes.push((route.clone(), requests));
+        let symptom = requests.figures_if_worse(tests);
         verdict
             .worse
             .extend(symptom.map(|text| (Some(route.clone()), text)));
@@ -151,6 +181,11 @@ pub fn judge(
         verdict.worse.extend(symptom.map(|text| (None, text)));
     }
     verdict
+}
+
+/// The value of the G-test that one of these tests must reach.
+fn g_min(tests: usize) -> f64 {
+    2.0 * (ODDS * tests as f64).ln()
 }
 
 /// The past of the canary is no baseline here, because a backend can have fallen asleep since. But

@@ -11,6 +11,7 @@ use api_snapshot::{Delta, Fact, FactKey, Level, Op, RoutingSnapshot};
 use operator_objects::version::Version;
 
 use self::queues::Queues;
+pub(crate) use self::queues::{Interrupted, RouteRequests};
 use crate::batch_members::BatchMembers;
 use crate::committed::Spec;
 use crate::context::Context;

@@ -445,6 +445,19 @@ fn events_before_the_first_reconciliation_do_not_pass_a_pin() {
     assert_eq!(leader.state(), "v1 Pinned");
 }
 
+#[test]
+fn the_failures_of_interrupted_stages_add_up() {
+    let mut leader = Leader::new(&[&at("wiki", "/wiki", "v1"), STAGED]);
+    leader.apply(&shop("v2"));
+    for weight in 2..5 {
+        assert_eq!(leader.state(), "v1 v1 Staged");
+        leader.observe_after(2, 4, 4);
+        leader.apply(&at("wiki", "/wiki", &format!("v1, weight: {weight}")));
+        leader.receive(Vec::new());
+    }
+    assert_eq!(leader.state(), "v1 v1 Reverted");
+}
+
 fn in_batch(manifest: &str) -> String {
     manifest.replace(
         "team}",

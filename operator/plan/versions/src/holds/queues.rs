@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use api::{GatewayKey, Name, ObjectKey, TenantId};
+use api::{GatewayKey, Name, ObjectKey, RouteKey, TenantId};
+use operator_slo::stage::Requests;
 
 use crate::context::Context;
 
@@ -22,9 +23,19 @@ pub(crate) struct Queues {
     /// The objects that are in no queue, because they have a new mistake: when it was found, and
     /// its text.
     mistakes: BTreeMap<ObjectKey, (Duration, String)>,
-    /// For how long interrupted trials have served an object without a sign of harm.
-    clean_seconds: BTreeMap<ObjectKey, u64>,
+    interrupted: BTreeMap<ObjectKey, Interrupted>,
 }
+
+/// The evidence that interrupted trials have gathered about the live version of an object.
+#[derive(Debug)]
+pub(crate) struct Interrupted {
+    /// For how long they have served it without a sign of harm.
+    pub(crate) clean_seconds: u64,
+    pub(crate) requests: RouteRequests,
+}
+
+/// The requests of tried routes on each of their Gateways.
+pub(crate) type RouteRequests = BTreeMap<(GatewayKey, RouteKey), Requests>;
 
 /// The queued objects of a namespace.
 #[derive(Debug, Default)]
@@ -46,7 +57,7 @@ impl Queues {
     }
 
     pub(super) fn dequeue(&mut self, key: &ObjectKey) {
-        self.clean_seconds.remove(key);
+        self.interrupted.remove(key);
         self.mistakes.remove(key);
         if let Some(queue) = self.by_namespace.get_mut(&key.namespace) {
             queue.objects.remove(key);
@@ -74,12 +85,12 @@ impl Queues {
         due.iter().for_each(|key| self.enqueue(key));
     }
 
-    pub(crate) fn clean_seconds(&self, key: &ObjectKey) -> u64 {
-        self.clean_seconds.get(key).copied().unwrap_or_default()
+    pub(crate) fn interrupted(&self, key: &ObjectKey) -> Option<&Interrupted> {
+        self.interrupted.get(key)
     }
 
-    pub(crate) fn set_clean_seconds(&mut self, key: &ObjectKey, seconds: u64) {
-        self.clean_seconds.insert(key.clone(), seconds);
+    pub(crate) fn set_interrupted(&mut self, key: &ObjectKey, evidence: Interrupted) {
+        self.interrupted.insert(key.clone(), evidence);
     }
 
     /// Makes the next trial of a namespace wait for the stages of these Gateways.

@@ -107,7 +107,7 @@ impl Trial {
                 }
             }
             let Some(own) = own else { continue };
-            let verdict = judge(
+            let mut verdict = judge(
                 &canary.changed,
                 own,
                 &others.into_values().collect::<Vec<_>>(),
@@ -117,6 +117,20 @@ impl Trial {
                 sum.canary.plus(verdict.canary),
                 sum.baseline.plus(verdict.baseline),
             );
+            // Otherwise, a change that always fails would never be reverted on a Gateway that gets
+            // another change every few seconds.
+            let tests = (verdict.routes.len() + 1) * count;
+            for (route, mut requests) in verdict.routes {
+                let place = (gateway.clone(), route);
+                if let Some(earlier) = self.earlier_requests.get(&place) {
+                    requests = earlier.plus(requests);
+                    let figures = requests.figures_if_worse(tests);
+                    verdict
+                        .worse
+                        .extend(figures.map(|figures| (Some(place.1.clone()), figures)));
+                }
+                self.requests.insert(place, requests);
+            }
             sum.is_suspect |= verdict.is_suspect;
             awaits_success |= !verdict.without_success.is_empty();
             let is_overdue = own.seconds >= SUSPECT_SECONDS;

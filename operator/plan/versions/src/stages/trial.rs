@@ -15,7 +15,7 @@ use operator_slo::stage::Changed;
 use crate::committed::{Spec, committed_spec};
 use crate::context::Context;
 use crate::footprint::Footprints;
-use crate::holds::{Hold, Holds};
+use crate::holds::{Hold, Holds, Interrupted, RouteRequests};
 use crate::store::Switch;
 
 /// The changes of one tenant on their canary shards.
@@ -35,6 +35,10 @@ pub(crate) struct Trial {
     /// `earlier_seconds` plus the time of this trial, or 0 after a sign of harm. `None` before the
     /// first look.
     pub(super) clean_seconds: Option<u64>,
+    /// The requests of the tried routes in those trials.
+    pub(super) earlier_requests: RouteRequests,
+    /// `earlier_requests` plus the requests of this trial.
+    pub(super) requests: RouteRequests,
     /// The fallbacks of the committed routes.
     fallbacks: Vec<Arc<Route>>,
     pub(super) report: StageReport,
@@ -82,12 +86,21 @@ impl Trial {
             state: StageState::Running,
             message: "no figures yet".into(),
         };
-        let clean_seconds = objects.iter().map(|key| holds.queues().clean_seconds(key));
+        let earlier = objects.iter().map(|key| holds.queues().interrupted(key));
+        let clean_seconds = earlier
+            .clone()
+            .map(|earlier| earlier.map_or(0, |earlier| earlier.clean_seconds));
+        let requests: RouteRequests = earlier
+            .flatten()
+            .flat_map(|earlier| earlier.requests.clone())
+            .collect();
         // A valid live version removes the fallback from the index.
         let fallback = |key| context.index.fallback(&RouteKey::of(key)?).cloned();
         Self {
             earlier_seconds: clean_seconds.min().unwrap_or_default(),
             clean_seconds: None,
+            earlier_requests: requests.clone(),
+            requests,
             fallbacks: objects.iter().filter_map(fallback).collect(),
             objects,
             superseded: BTreeMap::new(),
@@ -157,6 +170,11 @@ impl Trial {
             .filter(|key| self.may_have_canary(footprints, key));
         let can_be_taken_back =
             holds.with_batch_mates(context, on_canaries.chain(&culprits).cloned().collect());
+        let mut by_object = BTreeMap::<_, RouteRequests>::new();
+        for (place @ (_, route), requests) in &self.requests {
+            let own = by_object.entry(route.object().source()).or_default();
+            own.insert(place.clone(), *requests);
+        }
         let mut switches = Vec::new();
         for key in &self.objects {
             if !holds.has(key, &Hold::Trial) {
@@ -171,8 +189,15 @@ impl Trial {
                 holds.set_hold(key, Hold::Pinned(Pin::Reverted { digest, cause }));
             } else {
                 holds.set_hold(key, Hold::Queued);
-                let seconds = self.clean_seconds.unwrap_or(self.earlier_seconds);
-                holds.queues_mut().set_clean_seconds(key, seconds);
+                let evidence = Interrupted {
+                    clean_seconds: self.clean_seconds.unwrap_or(self.earlier_seconds),
+                    // After a failure, the next trial lacks the culprits, which may have caused the errors.
+                    requests: by_object
+                        .remove(key)
+                        .filter(|_| *state == StageState::Interrupted)
+                        .unwrap_or_default(),
+                };
+                holds.queues_mut().set_interrupted(key, evidence);
             }
             if holds.contains(key) {
                 switches.push(Switch::to(key, committed_spec(context.committed, key)));
