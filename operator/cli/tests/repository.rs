@@ -143,6 +143,10 @@ impl Repository {
         self.run_after(changes, "plan --base HEAD")
     }
 
+    fn plan_ignoring_unrelated(&self, changes: &[(&str, &str)]) -> (i32, String) {
+        self.run_after(changes, "plan --base HEAD --ignore-unrelated")
+    }
+
     /// Compares two folders, without rendering.
     fn plan_as_written(&self, changes: &[(&str, &str)]) -> (i32, String) {
         if !self.path("../old").exists() {

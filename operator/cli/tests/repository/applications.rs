@@ -95,7 +95,7 @@ fn the_local_sources_of_an_application_are_followed_beside_a_remote_one() {
     ]);
     let excluded = [("shop/policy.yaml", ""), ("shop/draft.yaml", POLICY)];
     expect(repository.plan(&excluded), 1, &[OPENS]);
-    let values = |text| repository.plan(&[("values/app.yaml", text)]);
+    let values = |text| repository.plan_ignoring_unrelated(&[("values/app.yaml", text)]);
     expect_definite(values("image: b\nauth: basic\n"), 0, NO_EFFECT);
     expect(
         values("image: a\nauth: none\n"),
@@ -229,7 +229,8 @@ fn remote_charts_are_rendered_from_a_folder() {
         repository.commit();
         let plan = |version: &str, flags: &str| {
             let changes = [(name, &*text.replace("1.0.0", version))];
-            repository.run_after(&changes, &format!("plan --base HEAD{flags}"))
+            let line = format!("plan --base HEAD --ignore-unrelated{flags}");
+            repository.run_after(&changes, &line)
         };
         expect_definite(plan("2.0.0", " --charts ../charts"), 1, OPENS);
         expect(plan("2.0.0", ""), 3, &[]);

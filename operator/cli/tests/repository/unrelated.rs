@@ -4,12 +4,6 @@ use super::*;
 
 const ASSUMED: &str = "assumes that they have no effect";
 
-impl Repository {
-    fn plan_ignoring_unrelated(&self, changes: &[(&str, &str)]) -> (i32, String) {
-        self.run_after(changes, "plan --base HEAD --ignore-unrelated")
-    }
-}
-
 fn other(kind: &str, name: &str, spec: &str) -> String {
     object("example.com/v1", kind, name, &format!("spec: {{{spec}}}"))
 }
