@@ -29,7 +29,7 @@ const up = await startUp({
   ),
   'legacy.yaml': documents(
     ingress('legacy', '/app', { 'whitelist-source-range': '10.0.0.0/8', 'proxy-buffering': 'on' }),
-    ingress('waf', '/', { 'enable-modsecurity': 'true' }),
+    ingress('waf', '/', { 'enable-modsecurity': 'true', 'modsecurity-snippet': 'SecRuleEngine On' }),
   ),
 });
 const send = await up.client('team-a/web');
