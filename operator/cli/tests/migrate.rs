@@ -27,12 +27,22 @@ fn migrate(text: &str) -> (Option<i32>, String, String) {
 }
 
 fn migrate_with(text: &str, flags: &[&str]) -> (Option<i32>, String, String) {
-    let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap();
-    std::fs::write(&file, text).unwrap();
+    migrate_with_log(text, b"", flags)
+}
+
+/// The flags can name the file `log`.
+pub(super) fn migrate_with_log(
+    manifests: &str,
+    log: &[u8],
+    flags: &[&str],
+) -> (Option<i32>, String, String) {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("all.yaml"), manifests).unwrap();
+    std::fs::write(folder.path().join("log"), log).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_shardway"));
     let output = command
-        .arg("migrate")
-        .arg(file.path())
+        .current_dir(&folder)
+        .args(["migrate", "all.yaml"])
         .args(flags)
         .output()
         .unwrap();

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
+
+use super::migrate::migrate_with_log;
 
 const DENIAL: &str = r"location ~* \.(env|sql)$ { deny all; }";
 const DEFAULT_CERTIFICATE: &str = "--default-certificate=shop/site";
@@ -65,27 +66,8 @@ fn line(client: &str, request: &str, result: &str) -> String {
     )
 }
 
-fn migrate(manifests: &str, log: &[u8], flags: &[&str]) -> (Option<i32>, String, String) {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("all.yaml"), manifests).unwrap();
-    std::fs::write(folder.path().join("log"), log).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_shardway"));
-    let output = command
-        .current_dir(&folder)
-        .args(["migrate", "all.yaml"])
-        .args(flags)
-        .output()
-        .unwrap();
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    (
-        output.status.code(),
-        text(output.stdout),
-        text(output.stderr),
-    )
-}
-
 fn replay(manifests: &str, log: impl AsRef<[u8]>, flags: &[&str]) -> (Option<i32>, Value) {
-    let (code, output, report) = migrate(
+    let (code, output, report) = migrate_with_log(
         manifests,
         log.as_ref(),
         &[&["--replay=log", "-ojson"], flags].concat(),
@@ -137,7 +119,7 @@ fn the_default_format_shows_a_lost_denial_a_wrong_service_and_missing_https() {
     let faulty = shop()
         .replace(&DENIAL.replace('\\', r"\\"), "")
         .replace("/api/(.*)", "/apis/(.*)");
-    let (code, text, _) = migrate(&faulty, log.as_bytes(), &["--replay=log"]);
+    let (code, text, _) = migrate_with_log(&faulty, log.as_bytes(), &["--replay=log"]);
     let expected = "\
 opened: 1 request: unknown host: ingress-nginx answers 403; Shardway forwards to shop-web-80
     log:1: GET /.env
@@ -270,7 +252,7 @@ fn each_line_of_a_compressed_log_is_counted() {
         (b"a\nb\n", "--log-format"),
         (b"", "no request"),
     ] {
-        let (code, _, report) = migrate(&shop(), log, &["--replay=log"]);
+        let (code, _, report) = migrate_with_log(&shop(), log, &["--replay=log"]);
         assert!(code == Some(1) && report.contains(message), "{report}");
     }
 }
@@ -352,7 +334,7 @@ fn compare_probes_expressions_and_tells_backends_apart() {
         }
     }
     let before = gateway(old);
-    let compare = |after: &str| migrate(&shop(), b"", &["--compare", &before, after]);
+    let compare = |after: &str| migrate_with_log(&shop(), b"", &["--compare", &before, after]);
     let (code, output, report) = compare(&gateway(old));
     assert!(
         code == Some(0) && report.contains("the old gateway has no HTTPS"),

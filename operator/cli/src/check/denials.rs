@@ -20,7 +20,7 @@ impl HiddenDenials {
     pub(super) fn new(documents: &[Document]) -> Self {
         let policies = documents
             .iter()
-            .filter(|one| Kind::SecurityPolicy.is(&one.group, &one.kind));
+            .filter(|document| Kind::SecurityPolicy.is(&document.group, &document.kind));
         let rules = policies.filter_map(|policy| {
             Some((
                 policy.key(),

@@ -44,7 +44,7 @@ fn of_object(
         .into_iter()
         .flat_map(|all| all.keys());
     names
-        .filter(|name| is_lost(name) && accepted.split(',').all(|one| one.trim() != *name))
+        .filter(|name| is_lost(name) && accepted.split(',').all(|entry| entry.trim() != *name))
         .map(|name| {
             let problem = problem!(
                 "metadata.annotations[{name}]",

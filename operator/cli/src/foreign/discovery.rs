@@ -44,7 +44,7 @@ pub(crate) async fn list_policies(
     if kinds.is_empty() {
         policies.unread.push("the kinds of the cluster".into());
     }
-    kinds.retain(|one| with_network || !one.kind.ends_with("NetworkPolicy"));
+    kinds.retain(|resource| with_network || !resource.kind.ends_with("NetworkPolicy"));
     let read = |resource: Resource| async move {
         let Resource {
             group,
@@ -128,7 +128,7 @@ mod tests {
         ]});
         let found = policy_kinds(&discovery).into_iter();
         let found: Vec<_> = found
-            .map(|one| format!("{}/{}", one.version, one.kind))
+            .map(|resource| format!("{}/{}", resource.version, resource.kind))
             .collect();
         assert_eq!(
             found,

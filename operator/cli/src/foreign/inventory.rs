@@ -109,14 +109,15 @@ impl<'a> Inventory<'a> {
         &self,
         namespace: Option<&str>,
     ) -> impl Iterator<Item = &Entry<'a>> + use<'_, 'a> {
-        self.within(namespace).flat_map(|one| &one.served)
+        self.within(namespace).flat_map(|contents| &contents.served)
     }
 
     pub(super) fn backends(
         &self,
         namespace: Option<&str>,
     ) -> impl Iterator<Item = &Backend<'a>> + use<'_, 'a> {
-        self.within(namespace).flat_map(|one| one.backends.values())
+        self.within(namespace)
+            .flat_map(|contents| contents.backends.values())
     }
 
     fn entry(&mut self, key: &ObjectKey) -> &mut Namespace<'a> {

@@ -43,7 +43,7 @@ pub(super) fn warnings(policies: &[&Document], inventory: &Inventory<'_>) -> Vec
     }
     for isolation in all
         .iter()
-        .filter(|one| is_examined(one.policy) && one.names_clients())
+        .filter(|isolation| is_examined(isolation.policy) && isolation.names_clients())
     {
         let Isolation { policy, pods, .. } = isolation;
         let is_for_gateway = is_for_other_gateway(pods)
@@ -66,8 +66,9 @@ impl<'a> Isolation<'a> {
         specs(policy).filter_map(move |spec| {
             let types = spec.get("policyTypes").or(spec.get("types"));
             let is_default = policy.group == api::ingress::GROUP || spec.get("ingress").is_some();
-            let isolates =
-                types.map_or(is_default, |types| list(types).any(|one| one == "Ingress"));
+            let isolates = types.map_or(is_default, |types| {
+                list(types).any(|direction| direction == "Ingress")
+            });
             let fields = ["podSelector", "endpointSelector", "selector"];
             let pods = fields.iter().find_map(|field| spec.get(field));
             (isolates && spec.get("nodeSelector").is_none()).then(|| Self {

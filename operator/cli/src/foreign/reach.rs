@@ -93,7 +93,10 @@ impl<'a> Reach<'a> {
     /// The namespaces in which it names or selects objects.
     pub(super) fn namespaces(&self) -> impl Iterator<Item = &'a str> {
         let own = (!self.selectors.is_empty()).then_some(self.document.namespace.as_str());
-        let named = self.references.iter().filter_map(|one| one.namespace);
+        let named = self
+            .references
+            .iter()
+            .filter_map(|reference| reference.namespace);
         named.chain(own).filter(|name| !name.is_empty())
     }
 
@@ -144,10 +147,11 @@ impl<'a> Reach<'a> {
         let targets = self
             .references
             .iter()
-            .filter(|one| one.is_target && one.kind == "service");
+            .filter(|reference| reference.is_target && reference.kind == "service");
         for reference in targets {
             let named = inventory.backends(reference.namespace);
-            let named = named.filter(|one| reference.accepts(&one.key.name, one.service));
+            let named =
+                named.filter(|backend| reference.accepts(&backend.key.name, backend.service));
             found.extend(named.map(|backend| (&backend.key, backend)));
         }
         for selector in &self.selectors {
@@ -171,7 +175,7 @@ impl<'a> Reach<'a> {
         if let Some(target) = self
             .references
             .iter()
-            .find(|one| one.is_target && one.kind == "namespace")
+            .find(|reference| reference.is_target && reference.kind == "namespace")
         {
             return inventory.served(target.name).next();
         }
@@ -184,8 +188,8 @@ impl<'a> Reach<'a> {
         if can_restrict && self.selectors.iter().any(is_for_other_gateway) {
             return inventory.served(None).next();
         }
-        let is_unbound =
-            self.selectors.is_empty() && !self.references.iter().any(|one| one.is_target);
+        let is_unbound = self.selectors.is_empty()
+            && !self.references.iter().any(|reference| reference.is_target);
         let applies = can_restrict
             && is_unbound
             && is_gateway_domain(group)

@@ -55,7 +55,7 @@ impl<'a> Selector<'a> {
     pub(super) fn matches(&self, labels: &Value) -> bool {
         self.0
             .iter()
-            .all(|one| one.accepts(labels[one.key].as_str()))
+            .all(|requirement| requirement.accepts(labels[requirement.key].as_str()))
     }
 
     /// Whether it selects pods that have these labels and unknown further ones: a known label is
@@ -64,22 +64,34 @@ impl<'a> Selector<'a> {
         let mut judged = self
             .0
             .iter()
-            .filter(|one| known.get(one.key).is_some())
+            .filter(|requirement| known.get(requirement.key).is_some())
             .peekable();
-        (judged.peek().is_some() || self.0.iter().all(|one| one.is_negated))
-            && judged.all(|one| one.accepts(known[one.key].as_str()))
+        (judged.peek().is_some() || self.0.iter().all(|requirement| requirement.is_negated))
+            && judged.all(|requirement| requirement.accepts(known[requirement.key].as_str()))
     }
 
     /// Whether it accepts a value for the labels whose keys end with `end`. `None` if it names no such label.
     pub(super) fn accepts(&self, end: &str, value: &str) -> Option<bool> {
-        let named = self.0.iter().filter(|one| one.key.ends_with(end));
-        named.map(|one| one.accepts(Some(value))).min()
+        let named = self
+            .0
+            .iter()
+            .filter(|requirement| requirement.key.ends_with(end));
+        named
+            .map(|requirement| requirement.accepts(Some(value)))
+            .min()
     }
 
     /// The keys and the values that it requires.
     pub(super) fn words(&self) -> impl Iterator<Item = &'a str> {
-        let required = self.0.iter().filter(|one| !one.is_negated);
-        required.flat_map(|one| one.values.iter().flatten().copied().chain([one.key]))
+        let required = self.0.iter().filter(|requirement| !requirement.is_negated);
+        required.flat_map(|requirement| {
+            requirement
+                .values
+                .iter()
+                .flatten()
+                .copied()
+                .chain([requirement.key])
+        })
     }
 }
 

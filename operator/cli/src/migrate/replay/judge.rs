@@ -353,7 +353,7 @@ fn new_result(end: &End<'_>) -> String {
             let names: Vec<_> = rule
                 .backends
                 .iter()
-                .filter_map(|one| one.target.as_deref())
+                .filter_map(|backend| backend.target.as_deref())
                 .collect();
             format!("forwards to {}", names.join(" or "))
         }

@@ -81,12 +81,12 @@ impl Shard {
             json!({"spec": {"controllerName": api::controller_name()}}),
         );
         let converted = conversion.grants.iter().chain(&conversion.objects);
-        let written = documents
-            .iter()
-            .filter(|one| !is_ingress(one) && !Kind::Secret.is(&one.group, &one.kind));
+        let written = documents.iter().filter(|document| {
+            !is_ingress(document) && !Kind::Secret.is(&document.group, &document.kind)
+        });
         let mut objects = Objects::new();
         for document in converted
-            .map(|one| &one.document)
+            .map(|derived| &derived.document)
             .chain(written)
             .chain([&class])
         {
@@ -128,8 +128,12 @@ impl Shard {
             }
         }
         let routes = conversion.objects.iter();
-        let routes = routes
-            .filter_map(|one| Some((RouteKey::of(&one.document.key())?, one.ingress.clone())));
+        let routes = routes.filter_map(|derived| {
+            Some((
+                RouteKey::of(&derived.document.key())?,
+                derived.ingress.clone(),
+            ))
+        });
         Ok(Self {
             names: tables.keys().cloned().collect(),
             tables,
