@@ -31,7 +31,7 @@ mod tree;
 pub(crate) mod variables;
 mod written;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -79,10 +79,14 @@ pub(crate) struct Input {
     pub(crate) unread: Vec<Unread>,
     /// The objects of Flux and Argo CD whose manifests are among the sources.
     pub(crate) followed: Vec<Followed>,
+    /// The deployers that apply the folder that they are in, as that of `flux bootstrap` does.
+    pub(crate) bootstraps: BTreeSet<String>,
     /// The sources that could not be rendered, with the message of the program.
     pub(crate) failures: BTreeMap<String, String>,
     /// For each folder that is rendered without some parts, the text that configures them.
     pub(crate) omitted: Vec<(String, String)>,
+    /// The charts that `--charts` and `--pull-from` have not provided, by the release.
+    pub(crate) missing_charts: BTreeMap<String, BTreeSet<String>>,
     /// The files that the sources were made from, by their names.
     consumed: BTreeMap<String, PathBuf>,
     /// It keeps the files of `unread`.
@@ -101,6 +105,8 @@ pub(crate) struct Unread {
     pub(crate) settings: Option<Value>,
     /// Whether it is a file that no renderer is known to need.
     pub(crate) is_unused: bool,
+    /// Whether it is a manifest that the Kustomizations above it leave out.
+    pub(crate) is_switched_off: bool,
     file: Option<PathBuf>,
     /// A digest of what else decides its effect.
     context: Option<blake3::Hash>,
@@ -184,6 +190,7 @@ impl Repository {
         }
         new._tree = Some(new_tree);
         new.failures.extend(charts.failures());
+        new.missing_charts = charts.missing();
         Ok((old, new))
     }
 }
@@ -222,6 +229,7 @@ impl Unread {
             reason: reason.to_owned(),
             settings: None,
             is_unused: tree.contains(path),
+            is_switched_off: false,
             file: Some(path.to_owned()),
             context: None,
         };
@@ -242,6 +250,7 @@ impl Unread {
             reason,
             settings: None,
             is_unused: false,
+            is_switched_off: false,
             file: None,
             context: Some(context),
         }

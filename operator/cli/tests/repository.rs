@@ -2,6 +2,8 @@
 
 mod applications;
 mod checks;
+mod extensions;
+mod releases;
 mod rendering;
 mod unread;
 mod unrelated;

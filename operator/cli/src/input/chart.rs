@@ -30,6 +30,8 @@ pub(super) struct Release {
     pub(super) values: Vec<String>,
     /// Flags such as `--set=NAME=VALUE`.
     pub(super) parameters: Vec<String>,
+    /// The patches that Kustomize applies to the output.
+    pub(super) patches: Vec<Value>,
 }
 
 /// A folder of the repository, and its place in the stage.
@@ -103,6 +105,7 @@ impl Release {
             "replacesDefaults": self.replaces_defaults,
             "values": values,
             "parameters": self.parameters,
+            "patches": self.patches,
         })
     }
 
@@ -191,13 +194,20 @@ fn dependencies(
 }
 
 fn archive_of(dependency: &Value, all: &[Value], chart: &Path, tree: &Tree) -> Option<PathBuf> {
-    let remote = Chart {
+    let mut remote = Chart {
         repository: text(&dependency["repository"]),
         name: text(&dependency["name"]),
         version: text(&dependency["version"]),
+        digest: None,
     };
     let mut aliases = all.iter().filter(|other| other["name"] == remote.name);
     let has_one_version = aliases.all(|other| other["version"] == remote.version);
+    if !remote.is_exact()
+        && let Ok(lock) = tree.settings(&chart.join("Chart.lock"))
+        && let Some(locked) = list(&lock["dependencies"]).find(|own| own["name"] == remote.name)
+    {
+        remote.version = text(&locked["version"]);
+    }
     let user = format!("{} in {}", remote.name, tree.name(chart));
     tree.charts
         .archive(&user, has_one_version.then_some(&remote))

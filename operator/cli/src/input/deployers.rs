@@ -1,5 +1,7 @@
 //! The objects of Flux and Argo CD that apply a folder of the same repository, or a chart.
 
+mod helm_release;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -17,10 +19,11 @@ use crate::objects::{list, plain, text};
 
 /// The fields that decide only when and how often something is applied.
 #[rustfmt::skip] // a list
-const SCHEDULING: [&str; 16] = [
+const SCHEDULING: [&str; 22] = [
     "interval", "retryInterval", "timeout", "wait", "dependsOn", "healthChecks", "healthCheckExprs",
     "install", "upgrade", "rollback", "revisionHistoryLimit", "info", "syncPolicy", "maxHistory",
-    "driftDetection", "test",
+    "driftDetection", "test", "uninstall", "waitStrategy", "force", "persistentClient",
+    "deletionPolicy", "storageNamespace",
 ];
 /// The fields that Flux and Argo CD copy into a Kustomization.
 #[rustfmt::skip] // a list
@@ -70,6 +73,7 @@ pub(super) enum Content {
 /// Whether a deployer can take values or a chart from an object.
 pub(super) fn is_source(document: &Document) -> bool {
     api::Kind::ConfigMap.is(&document.group, &document.kind)
+        || api::Kind::Secret.is(&document.group, &document.kind)
         || document.group == "source.toolkit.fluxcd.io"
 }
 
@@ -77,7 +81,7 @@ pub(super) fn is_source(document: &Document) -> bool {
 pub(super) fn deployment(document: &Document, around: Surroundings<'_>) -> Option<Deployment> {
     let read = match (document.group.as_str(), document.kind.as_str()) {
         ("kustomize.toolkit.fluxcd.io", "Kustomization") => flux_kustomization,
-        ("helm.toolkit.fluxcd.io", "HelmRelease") => flux_release,
+        ("helm.toolkit.fluxcd.io", "HelmRelease") => helm_release::read,
         ("argoproj.io", "Application") => argo_application,
         _ => return None,
     };
@@ -114,7 +118,7 @@ impl<'a> Surroundings<'a> {
             .or_else(|| {
                 // A patch of a source is noticed later, but not one of a ConfigMap.
                 let mut written = self.written.iter().filter(is_named);
-                let only = written.next().filter(|only| only.kind != "ConfigMap")?;
+                let only = written.next().filter(|only| !only.group.is_empty())?;
                 written
                     .all(|other| other.object["spec"] == only.object["spec"])
                     .then_some(only)
@@ -194,125 +198,6 @@ fn flux_resources(folder: &Path, tree: &Tree) -> Option<Vec<PathBuf>> {
     )
 }
 
-fn flux_release(
-    document: &Document,
-    mut spec: Value,
-    around: Surroundings<'_>,
-) -> Option<Deployment> {
-    let mut is_complete = spec["postRenderers"].is_null();
-    let mut values = Vec::new();
-    for reference in spec
-        .get_mut("valuesFrom")
-        .and_then(Value::as_array_mut)
-        .into_iter()
-        .flatten()
-    {
-        let key = reference["valuesKey"].as_str().unwrap_or("values.yaml");
-        let map = around.find(reference, document);
-        let map =
-            map.filter(|map| map.object["sops"].is_null() && reference["targetPath"].is_null());
-        if let Some(text) = map.and_then(|map| map.object["data"][key].as_str()) {
-            values.push(text.to_owned());
-            *reference = json!({"values": parse_settings(text)});
-        } else {
-            is_complete = false;
-        }
-    }
-    let mut rest = spec.clone();
-    let (chart, source) = if rest["chart"]["spec"]["sourceRef"]["kind"] == "GitRepository" {
-        (
-            local_chart(&mut rest, around.tree).filter(|_| is_complete),
-            None,
-        )
-    } else {
-        let (chart, source) = remote_chart(document, &mut rest, around)
-            .filter(|_| is_complete)
-            .unzip();
-        (around.archive(document, chart.as_ref()), source)
-    };
-    let Some(mut release) = chart else {
-        return Some(Deployment::unrendered(spec));
-    };
-    let target = take(&mut rest, "targetNamespace")
-        .as_str()
-        .map(str::to_owned);
-    release.name = match (take(&mut rest, "releaseName"), &target) {
-        (Value::String(name), _) => name,
-        (_, Some(target)) => format!("{target}-{}", document.name),
-        (_, None) => document.name.clone(),
-    };
-    release.namespace = target.unwrap_or_else(|| document.namespace.clone());
-    take(&mut rest, "valuesFrom");
-    let inline = take(&mut rest, "values");
-    values.extend((!inline.is_null()).then(|| inline.to_string()));
-    release.values = values;
-    Some(Deployment {
-        parts: vec![Part {
-            folder: release.chart.clone(),
-            namespace: Some(release.namespace.clone()),
-            content: Content::Rendered(Job::Helm(release)),
-            variables: Value::Null,
-        }],
-        rest,
-        source,
-        ..Deployment::default()
-    })
-}
-
-fn local_chart(spec: &mut Value, tree: &Tree) -> Option<Release> {
-    let chart = spec.pointer_mut("/chart/spec")?;
-    let folder = tree.folder(take(chart, "chart").as_str()?)?;
-    folder.join("Chart.yaml").is_file().then_some(())?;
-    let value_files: Vec<PathBuf> = list(&take(chart, "valuesFiles"))
-        .map(|file| file_at(tree, file.as_str()?))
-        .collect::<Option<_>>()?;
-    Some(Release {
-        chart: folder,
-        replaces_defaults: !value_files.is_empty(),
-        value_files,
-        ..Release::default()
-    })
-}
-
-/// Returns the chart of a HelmRelease, and the spec of its source.
-fn remote_chart(
-    release: &Document,
-    spec: &mut Value,
-    around: Surroundings<'_>,
-) -> Option<(Chart, Value)> {
-    let reference = spec
-        .get("chartRef")
-        .unwrap_or(&spec["chart"]["spec"]["sourceRef"]);
-    let source = around.find(reference, release)?;
-    let settings = &source.object["spec"];
-    let url = text(&settings["url"]);
-    let chart = match &*source.kind {
-        "OCIRepository" if settings["ref"]["digest"].is_null() => {
-            let (repository, name) = url.rsplit_once('/')?;
-            let version = settings["ref"]
-                .get("semver")
-                .unwrap_or(&settings["ref"]["tag"]);
-            Chart {
-                repository: repository.into(),
-                name: name.into(),
-                version: text(version),
-            }
-        }
-        "HelmRepository" => {
-            let chart = spec.pointer_mut("/chart/spec")?;
-            chart["valuesFiles"].is_null().then_some(())?;
-            Chart {
-                repository: url,
-                name: text(&take(chart, "chart")),
-                version: text(&take(chart, "version")),
-            }
-        }
-        _ => return None,
-    };
-    spec["repository"] = chart.repository.clone().into();
-    Some((chart, settings.clone()))
-}
-
 fn argo_application(
     document: &Document,
     spec: Value,
@@ -327,6 +212,11 @@ fn argo_application(
     };
     let (mut rests, mut unrendered, mut is_complete) = (Vec::new(), Vec::new(), true);
     for mut source in sources {
+        // A template writes the fields of both kinds of sources.
+        if let Some(fields) = source.as_object_mut() {
+            fields.retain(|_, value| *value != "");
+        }
+        name_oci_chart(&mut source);
         let mut own = source.clone();
         if source["path"].is_null() && source["chart"].is_null() {
             // It only provides files of values.
@@ -339,7 +229,9 @@ fn argo_application(
                 if release.name.is_empty() {
                     release.name.clone_from(&document.name);
                 }
-                release.namespace = namespace.as_str().unwrap_or("default").into();
+                if release.namespace.is_empty() {
+                    release.namespace = namespace.as_str().unwrap_or("default").into();
+                }
             }
             found.parts.push(Part {
                 folder,
@@ -364,6 +256,19 @@ fn argo_application(
     Some(Deployment { rest, ..found })
 }
 
+/// The `path` of an OCI source is one in its artifact, and never one in the repository.
+fn name_oci_chart(source: &mut Value) {
+    let url = text(&source["repoURL"]);
+    if url.starts_with("oci://")
+        && source["path"] == "."
+        && let Some((repository, name)) = url.rsplit_once('/')
+    {
+        take(source, "path");
+        source["repoURL"] = repository.into();
+        source["chart"] = name.into();
+    }
+}
+
 /// Takes the fields that it applies from `source`. `files` gets those that override the source.
 fn argo_content(
     application: &Document,
@@ -383,6 +288,7 @@ fn argo_content(
             },
             name,
             version: text(&take(source, "targetRevision")),
+            digest: None,
         };
         let settings = argo_release(None, source, tree);
         let remote = around.archive(application, settings.as_ref().map(|_| &chart))?;
@@ -393,6 +299,7 @@ fn argo_content(
         };
         return Some((remote.chart, Content::Rendered(Job::Helm(release))));
     }
+    (!text(&source["repoURL"]).starts_with("oci://")).then_some(())?;
     let folder = tree.folder(take(source, "path").as_str()?)?;
     let overrides = [
         ".argocd-source.yaml".to_owned(),
@@ -498,6 +405,12 @@ fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Optio
         };
         format!("--{flag}={}={value}", text(&parameter["name"]))
     });
+    let mut parameters: Vec<String> = parameters.collect();
+    let apis = take(helm, "apiVersions");
+    parameters.extend(list(&apis).map(|api| format!("--api-versions={}", plain(api))));
+    if let Value::String(version) = take(helm, "kubeVersion") {
+        parameters.push(format!("--kube-version={version}"));
+    }
     let values = [take(helm, "valuesObject"), take(helm, "values")];
     let values = values.iter().find(|values| !values.is_null());
     Some(Release {
@@ -505,7 +418,8 @@ fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Optio
         name: text(&take(helm, "releaseName")),
         value_files,
         values: values.map(plain).into_iter().collect(),
-        parameters: parameters.collect(),
+        namespace: text(&take(helm, "namespace")),
+        parameters,
         ..Release::default()
     })
 }

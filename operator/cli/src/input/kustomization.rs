@@ -449,6 +449,7 @@ impl<'a> Inputs<'a> {
             repository: text(&settings["repo"]),
             name: text(&settings["name"]),
             version: text(&settings["version"]),
+            digest: None,
         };
         let mut read = |name: &Value| {
             let file = normalized(&folder.join(name.as_str()?));

@@ -73,12 +73,13 @@ pub(crate) fn load(files: &[&File], stand_ins: &mut StandIns) -> Loaded {
                 Ok(document) => object(document).map(|object| (document.clone(), object)),
                 Err(error) => Err((error.message.clone(), String::new())),
             };
-            let names = if as_written.is_ok() {
-                BTreeSet::new()
-            } else {
-                variables::names(&content)
-            };
-            let filled = (!names.is_empty()).then(|| with_stand_ins(&content, stand_ins));
+            let (mut names, mut open) = (BTreeSet::new(), Value::Null);
+            if as_written.is_err() {
+                open = content.clone();
+                variables::from_placeholders(&mut open);
+                names = variables::names(&open);
+            }
+            let filled = (!names.is_empty()).then(|| with_stand_ins(&open, stand_ins));
             match filled.flatten().map_or(as_written, Ok) {
                 Ok((document, object)) => {
                     let key = document.key();
@@ -120,6 +121,19 @@ pub(crate) fn load(files: &[&File], stand_ins: &mut StandIns) -> Loaded {
         }
     }
     loaded
+}
+
+impl Loaded {
+    /// Decodes an object from other content than its manifest has, if that content is valid.
+    pub(crate) fn decode_as(&mut self, key: &ObjectKey, content: Value) {
+        let document = self.documents.get(key).map(|document| Document {
+            object: content,
+            ..document.clone()
+        });
+        if let Some(Ok(object)) = document.as_ref().map(object) {
+            self.objects.insert(key.clone(), object);
+        }
+    }
 }
 
 /// Returns `None` for a document of another project or tool.

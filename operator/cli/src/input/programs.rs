@@ -134,7 +134,7 @@ impl Job {
         }
         match self {
             Self::Kustomize(build) => kustomize(&below(scratch, &build.folder), scratch),
-            Self::Helm(release) => helm(release, scratch),
+            Self::Helm(release) => patched(helm(release, scratch)?, &release.patches),
         }
     }
 }
@@ -157,6 +157,20 @@ fn kustomize(folder: &Path, scratch: &Path) -> anyhow::Result<String> {
         }
     }
     bail!("the PATH has neither kustomize nor kubectl; install one of them")
+}
+
+fn patched(output: String, patches: &[Value]) -> anyhow::Result<String> {
+    if patches.is_empty() {
+        return Ok(output);
+    }
+    let folder = tempfile::tempdir()?;
+    let settings = json!({"resources": ["chart.yaml"], "patches": patches});
+    fs::write(folder.path().join("chart.yaml"), output)?;
+    fs::write(
+        folder.path().join("kustomization.yaml"),
+        settings.to_string(),
+    )?;
+    kustomize(folder.path(), folder.path())
 }
 
 fn helm(release: &Release, scratch: &Path) -> anyhow::Result<String> {

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, ensure};
+use semver::{Version, VersionReq};
 use tempfile::TempDir;
 
 use super::process::output_of;
@@ -17,12 +18,15 @@ use super::process::output_of;
 /// Downloads for one command.
 const PULLS_MAX: usize = 500;
 
-/// One version of a chart.
+/// A chart in a repository.
 pub(super) struct Chart {
     /// A URL, without the name of the chart.
     pub(super) repository: String,
     pub(super) name: String,
+    /// One version, or a range.
     pub(super) version: String,
+    /// The digest that the user has pinned for this version.
+    pub(super) digest: Option<String>,
 }
 
 /// Finds archives for both sides. A *user* is a name that a release has on both.
@@ -40,6 +44,10 @@ struct Record {
     rendered: BTreeSet<String>,
     unrendered: BTreeSet<String>,
     excluded: BTreeSet<String>,
+    /// The first pinned digest for each user and version.
+    digests: BTreeMap<(String, String), String>,
+    /// The chart that each user lacks.
+    missing: BTreeMap<String, BTreeSet<String>>,
     /// Each download, with its error.
     pulls: BTreeMap<String, Option<String>>,
 }
@@ -68,8 +76,14 @@ impl Charts {
     pub(super) fn archive(&self, user: &str, chart: Option<&Chart>) -> Option<PathBuf> {
         let folder = self.folder.as_ref()?;
         let record = &mut *self.record.borrow_mut();
-        let chart = chart.filter(|chart| chart.is_exact() && !record.excluded.contains(user));
+        let chart = chart.filter(|chart| {
+            is_plain(&chart.name) && !record.excluded.contains(user) && record.pin(user, chart)
+        });
         let archive = chart.and_then(|chart| self.find(chart, folder, record));
+        if let Some(chart) = chart.filter(|_| archive.is_none()) {
+            let missing = record.missing.entry(user.to_owned()).or_default();
+            missing.insert(format!("{} {}", chart.url(), chart.version));
+        }
         let users = if archive.is_some() {
             &mut record.rendered
         } else {
@@ -98,58 +112,106 @@ impl Charts {
             .collect()
     }
 
+    /// The addresses and versions of the charts that each user lacks.
+    pub(super) fn missing(&self) -> BTreeMap<String, BTreeSet<String>> {
+        self.record.borrow().missing.clone()
+    }
+
     fn find(&self, chart: &Chart, folder: &Path, record: &mut Record) -> Option<PathBuf> {
-        let (name, version) = (&chart.name, chart.version.trim_start_matches('v'));
-        let url = chart.url();
-        // Two repositories can have charts with equal names.
-        let digest = blake3::hash(url.as_bytes()).to_hex();
-        let pulled = folder.join(format!("{name}-{version}-{}.tgz", &digest[..12]));
-        let own = ["", "v"].map(|prefix| folder.join(format!("{name}-{prefix}{version}.tgz")));
-        let label = format!("the chart {url} {}", chart.version);
-        if let Some(file) = [&pulled, &own[0], &own[1]]
-            .into_iter()
-            .find(|file| file.is_file())
-        {
-            return Some(file.clone());
+        let ranges = chart.ranges()?;
+        let stored = chart.newest_in(folder, &ranges);
+        let is_allowed = self
+            .allowed
+            .iter()
+            .any(|start| is_below(&chart.url(), start));
+        // The repository can have a newer version of a range.
+        if !is_allowed || (stored.is_some() && chart.is_exact()) {
+            return stored;
         }
-        let is_allowed = self.allowed.iter().any(|start| is_below(&url, start));
-        if !is_allowed || record.pulls.contains_key(&label) || record.pulls.len() >= PULLS_MAX {
-            return None;
+        let label = format!("the chart {} {}", chart.url(), chart.version);
+        if !record.pulls.contains_key(&label) && record.pulls.len() < PULLS_MAX {
+            let error = chart.pull(folder).err().map(|error| format!("{error:#}"));
+            record.pulls.insert(label.clone(), error);
         }
-        let error = chart.pull(&pulled, folder).err();
-        let found = error.is_none().then_some(pulled);
-        record
-            .pulls
-            .insert(label, error.map(|error| format!("{error:#}")));
-        found
+        record.pulls.get(&label)?.is_none().then_some(())?;
+        chart.newest_in(folder, &ranges)
+    }
+}
+
+impl Record {
+    /// Returns false if the user has another digest for the same version on the other side.
+    fn pin(&mut self, user: &str, chart: &Chart) -> bool {
+        chart.digest.as_ref().is_none_or(|digest| {
+            let first = self.digests.entry((user.to_owned(), chart.version.clone()));
+            first.or_insert_with(|| digest.clone()) == digest
+        })
     }
 }
 
 impl Chart {
-    /// Whether it is no range of versions, and can be a part of a file's name.
-    fn is_exact(&self) -> bool {
-        let is_plain = |text: &str| {
-            let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.+".contains(c);
-            text.starts_with(|first: char| first.is_ascii_alphanumeric())
-                && text.chars().all(is_allowed)
-        };
-        let release = self
-            .version
-            .trim_start_matches('v')
-            .split(['-', '+'])
-            .next();
-        let numbers: Vec<&str> = release.unwrap_or_default().split('.').collect();
-        is_plain(&self.name)
-            && is_plain(&self.version)
-            && numbers.len() == 3
-            && numbers.iter().all(|number| number.parse::<u64>().is_ok())
+    /// Whether it names one version.
+    pub(super) fn is_exact(&self) -> bool {
+        version(&self.version).is_some()
+    }
+
+    /// The alternatives of its version. Returns `None` for a syntax that the plan does not know.
+    ///
+    /// Source: Masterminds/semver, "Checking Version Constraints".
+    fn ranges(&self) -> Option<Vec<VersionReq>> {
+        let alternatives = self.version.split("||").map(|range| {
+            let (mut conditions, mut sign) = (Vec::new(), "");
+            for word in range.split([' ', ',']).filter(|word| !word.is_empty()) {
+                let number = word.trim_start_matches(['<', '>', '=', '~', '^']);
+                if number.len() < word.len() {
+                    sign = &word[..word.len() - number.len()];
+                }
+                if number == "*" || number == "x" {
+                    conditions.push(">=0".to_owned());
+                } else if !number.is_empty() {
+                    // Without a sign, Cargo's syntax would also take later versions.
+                    let sign = Some(std::mem::take(&mut sign)).filter(|sign| !sign.is_empty());
+                    let number = number.trim_start_matches('v');
+                    conditions.push(format!("{}{number}", sign.unwrap_or("=")));
+                }
+            }
+            if conditions.is_empty() {
+                return Some(VersionReq::STAR);
+            }
+            VersionReq::parse(&conditions.join(",")).ok()
+        });
+        alternatives.collect()
+    }
+
+    /// Of equal versions, the archive from the chart's own repository is preferred.
+    fn newest_in(&self, folder: &Path, ranges: &[VersionReq]) -> Option<PathBuf> {
+        let (start, own_end) = (format!("{}-", self.name), self.end_of_archive());
+        let exact = version(&self.version);
+        let archives = fs::read_dir(folder).ok()?.flatten().filter_map(|entry| {
+            let file = entry.file_name();
+            let rest = file.to_str()?.strip_prefix(&start)?;
+            let own = rest.strip_suffix(&own_end);
+            let found = version(own.or(rest.strip_suffix(".tgz"))?)?;
+            let fits = exact.as_ref().map_or_else(
+                || ranges.iter().any(|range| range.matches(&found)),
+                |exact| *exact == found,
+            );
+            fits.then(|| (found, own.is_some(), entry.path()))
+        });
+        archives.max().map(|(.., file)| file)
+    }
+
+    /// Two repositories can have charts with equal names. With the underscore, the archive of
+    /// another repository does not pass for a prerelease.
+    fn end_of_archive(&self) -> String {
+        let digest = blake3::hash(self.url().as_bytes()).to_hex();
+        format!("_{}.tgz", &digest[..12])
     }
 
     fn url(&self) -> String {
         format!("{}/{}", self.repository.trim_end_matches('/'), self.name)
     }
 
-    fn pull(&self, archive: &Path, folder: &Path) -> anyhow::Result<()> {
+    fn pull(&self, folder: &Path) -> anyhow::Result<()> {
         // In the same folder, so that no other run sees half an archive.
         let scratch = tempfile::tempdir_in(folder)?;
         let mut command = Command::new("helm");
@@ -161,11 +223,26 @@ impl Chart {
         }
         output_of(&mut command, scratch.path())?.context("the PATH has no helm; install it")?;
         let file = fs::read_dir(scratch.path())?.next();
-        Ok(fs::rename(
-            file.context("helm has written no archive")??.path(),
-            archive,
-        )?)
+        let file = file.context("helm has written no archive")??;
+        let written = file.file_name().to_string_lossy().into_owned();
+        let name = if self.is_exact() {
+            format!("{}-{}", self.name, self.version)
+        } else {
+            written.trim_end_matches(".tgz").to_owned()
+        };
+        let archive = folder.join(name + &self.end_of_archive());
+        Ok(fs::rename(file.path(), archive)?)
     }
+}
+
+fn version(text: &str) -> Option<Version> {
+    Version::parse(text.trim_start_matches('v')).ok()
+}
+
+/// Whether a name can be a part of a file's name, and is no flag.
+fn is_plain(name: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.+".contains(c);
+    name.starts_with(|first: char| first.is_ascii_alphanumeric()) && name.chars().all(is_allowed)
 }
 
 /// Whether a URL is below `start`, however a server reads it.
@@ -182,6 +259,44 @@ fn is_below(url: &str, start: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_range_takes_the_newest_archive_that_fits() -> std::io::Result<()> {
+        let folder = tempfile::tempdir()?;
+        for version in [
+            "1.2.0",
+            "v1.2.5",
+            "1.3.0",
+            "2.0.0",
+            "2.1.0-rc.1",
+            "db-3.0.0",
+        ] {
+            fs::write(folder.path().join(format!("app-{version}.tgz")), "")?;
+        }
+        for (range, expected) in [
+            ("1.2.0", Some("1.2.0")),
+            ("1.2.x", Some("v1.2.5")),
+            ("1.2", Some("v1.2.5")),
+            (">= 1.0.0 <2.0.0", Some("1.3.0")),
+            ("~1.2.0 || ^v1.3", Some("1.3.0")),
+            ("*", Some("2.0.0")),
+            ("1.2.1", None),
+            ("1.0.0 - 2.0.0", None),
+            ("latest", None),
+        ] {
+            let chart = Chart {
+                repository: "oci://a.test".into(),
+                name: "app".into(),
+                version: range.into(),
+                digest: None,
+            };
+            let found = chart.ranges();
+            let found = found.and_then(|ranges| chart.newest_in(folder.path(), &ranges));
+            let expected = expected.map(|own| folder.path().join(format!("app-{own}.tgz")));
+            assert_eq!(found, expected, "{range}");
+        }
+        Ok(())
+    }
 
     #[test]
     fn an_allowed_start_covers_only_its_own_paths() {

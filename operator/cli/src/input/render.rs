@@ -3,7 +3,7 @@
 //! It starts at the *roots*: the Kustomizations, charts and manifests that nothing else includes.
 //! From their output, it follows the objects of Flux and Argo CD to further folders.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
@@ -27,12 +27,14 @@ const SOURCES_MAX: usize = 20_000;
 struct Source {
     name: String,
     folder: PathBuf,
+    is_kustomization: bool,
     files: Vec<File>,
     /// The files whose effect `files` show.
     consumed: BTreeSet<PathBuf>,
     /// The files that configure its deployers.
     settings: BTreeSet<PathBuf>,
     followed: Vec<Followed>,
+    bootstraps: Vec<String>,
     unread: Vec<Unread>,
     omitted: Vec<(String, String)>,
     failure: Option<String>,
@@ -41,8 +43,10 @@ struct Source {
 struct Renderer<'a> {
     tree: &'a Tree,
     programs: &'a mut Programs,
-    /// The ConfigMaps and the sources of Flux in the repository, as written.
+    /// The ConfigMaps, the Secrets and the sources of Flux in the repository, as written.
     written: Vec<Document>,
+    /// The folders that the deployers in the repository name, as written.
+    deployed: BTreeSet<PathBuf>,
     count: usize,
 }
 
@@ -59,6 +63,7 @@ pub(super) fn read(
         tree,
         programs,
         written: Vec::new(),
+        deployed: BTreeSet::new(),
         count: 0,
     };
     let mut trees = Vec::new();
@@ -91,6 +96,12 @@ pub(super) fn read(
     let settings = trees.iter().flatten().flat_map(|source| &source.settings);
     let settings: BTreeSet<String> = settings.map(|path| tree.name(path)).collect();
 
+    let built = trees
+        .iter()
+        .flatten()
+        .filter(|source| source.is_kustomization);
+    let built: BTreeSet<PathBuf> = built.map(|source| source.folder.clone()).collect();
+
     let (mut input, mut consumed) = (Input::default(), BTreeSet::new());
     for sources in trees {
         for (position, mut source) in sources.into_iter().enumerate() {
@@ -105,6 +116,7 @@ pub(super) fn read(
             consumed.extend(source.consumed);
             consumed.extend(source.settings);
             input.followed.extend(source.followed);
+            input.bootstraps.extend(source.bootstraps);
             input.unread.extend(source.unread);
             input.omitted.extend(source.omitted);
             input
@@ -143,7 +155,20 @@ pub(super) fn read(
         .filter(|path| !listed.contains(*path) && !is_documentation(path))
     {
         let reason = "nothing that the plan renders uses it, but another program may";
-        input.unread.push(Unread::file(path, tree, reason));
+        let is_managed = is_in(path, &renderer.deployed)
+            || path.parent().and_then(kustomization::file_in).is_some();
+        // A folder that fails can have the deployer that is missing.
+        let is_switched_off = is_managed
+            && is_in(path, &built)
+            && input.failures.is_empty()
+            && tree.is_manifest(path)
+            && tree.text(path).is_ok_and(|text| {
+                text.lines().any(|line| line.starts_with("apiVersion:")) && !text.contains("{%")
+            });
+        input.unread.push(Unread {
+            is_switched_off,
+            ..Unread::file(path, tree, reason)
+        });
     }
     input.consumed = consumed
         .into_iter()
@@ -241,6 +266,9 @@ impl Renderer<'_> {
                 .into_iter()
                 .map(|(folder, files)| part(folder, Content::Files(files))),
         );
+        // The root is nearly always that of another repository.
+        deployed.retain(|folder| Some(folder) != tree.root.as_ref());
+        self.deployed = deployed;
         Ok(roots)
     }
 
@@ -248,32 +276,48 @@ impl Renderer<'_> {
     fn expand(&mut self, root: Part) -> anyhow::Result<Vec<Source>> {
         let origin = self.tree.name(&root.folder);
         let (mut sources, mut seen) = (Vec::<Source>::new(), BTreeSet::new());
-        let mut waiting = VecDeque::from([(origin.clone(), root)]);
+        let mut waiting = vec![(origin.clone(), root)];
         let mut rendered = Vec::new();
-        while let Some((name, part)) = waiting.pop_front() {
-            self.count += 1;
-            ensure!(
-                self.count <= SOURCES_MAX,
-                "the input has more than {SOURCES_MAX} folders to render; pass fewer with -f"
-            );
-            let mut source = self.render(name, part, &sources)?;
+        let named_objects = |source: &Source| -> Vec<Document> {
             let objects = source.files.iter().flat_map(File::objects);
-            rendered.extend(objects.filter(|object| is_source(object)).cloned());
-            let around = Surroundings {
-                tree: self.tree,
-                rendered: Some(&rendered),
-                written: &self.written,
-            };
-            source.generate_applications(self.tree);
-            // The object of `flux bootstrap` applies the folder that it is in.
-            let own = sources.is_empty().then(|| source.folder.clone());
-            for (name, part) in source.follow(own.as_deref(), around) {
-                let name = format!("{name} from {origin}");
-                if seen.insert(name.clone()) {
-                    waiting.push_back((name, part));
-                }
+            objects
+                .filter(|object| is_source(object))
+                .cloned()
+                .collect()
+        };
+        while !waiting.is_empty() {
+            // A release can take its values or its chart from any folder of its level.
+            let first = sources.len();
+            for (name, part) in std::mem::take(&mut waiting) {
+                self.count += 1;
+                ensure!(
+                    self.count <= SOURCES_MAX,
+                    "the input has more than {SOURCES_MAX} folders to render; pass fewer with -f"
+                );
+                let source = self.render(name, part, &sources)?;
+                rendered.extend(named_objects(&source));
+                sources.push(source);
             }
-            sources.push(source);
+            for source in &mut sources[first..] {
+                // Its own objects are the nearest.
+                let shared = rendered.len();
+                rendered.extend(named_objects(source));
+                let around = Surroundings {
+                    tree: self.tree,
+                    rendered: Some(&rendered),
+                    written: &self.written,
+                };
+                source.generate_applications(self.tree);
+                // The object of `flux bootstrap` applies the folder that it is in.
+                let own = (first == 0).then(|| source.folder.clone());
+                for (name, part) in source.follow(own.as_deref(), around) {
+                    let name = format!("{name} from {origin}");
+                    if seen.insert(name.clone()) {
+                        waiting.push((name, part));
+                    }
+                }
+                rendered.truncate(shared);
+            }
         }
         Ok(sources)
     }
@@ -284,6 +328,7 @@ impl Renderer<'_> {
         let mut source = Source {
             name,
             folder: part.folder,
+            is_kustomization: matches!(part.content, Content::Rendered(Job::Kustomize(_))),
             ..Source::default()
         };
         match &part.content {
@@ -352,19 +397,21 @@ impl Source {
         }
     }
 
-    /// Returns the parts that its deployers apply, each with a name, unless they contain `own`. A
-    /// deployer stays among the objects only with the sources that are not rendered.
+    /// Returns the parts that its deployers apply, each with a name, except those that contain
+    /// `own`. Any other deployer stays among the objects only with the sources that are not rendered.
     fn follow(&mut self, own: Option<&Path>, around: Surroundings<'_>) -> Vec<(String, Part)> {
         let mut parts = Vec::new();
         for file in &mut self.files {
             file.documents.retain_mut(|document| {
                 let Ok(document) = document else { return true };
-                let Some(found) = deployment(document, around) else {
+                let Some(mut found) = deployment(document, around) else {
                     return true;
                 };
                 let is_own = |part: &Part| own.is_some_and(|own| own.starts_with(&part.folder));
-                if found.parts.iter().any(is_own) {
-                    return true;
+                let is_bootstrap = found.parts.iter().any(is_own);
+                found.parts.retain(|part| !is_own(part));
+                if is_bootstrap && found.unrendered.is_none() {
+                    self.bootstraps.push(document.key().to_string());
                 }
                 self.settings.extend(found.files);
                 if !found.parts.is_empty() {
@@ -387,10 +434,11 @@ impl Source {
                     let folder = around.tree.name(&part.folder);
                     parts.push((format!("{folder}{number} for {}", document.key()), part));
                 }
-                found
-                    .unrendered
+                let unrendered = found.unrendered.filter(|_| !is_bootstrap);
+                unrendered
                     .map(|spec| document.object["spec"] = spec)
                     .is_some()
+                    || is_bootstrap
             });
         }
         parts

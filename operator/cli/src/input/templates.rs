@@ -1,9 +1,12 @@
 //! Fills the template of an ApplicationSet. [pure]
 //!
-//! Of Go's templates it knows fields, constants, pipes and a few functions. Anything else gives
-//! `None`, so that the set is not followed.
+//! Of Go's templates it knows the actions and the common functions. Anything else gives `None`, so
+//! that the set is not followed.
 //!
 //! Source: Argo CD, `docs/operator-manual/applicationset/GoTemplate.md`.
+
+mod functions;
+mod go;
 
 use serde_json::{Map, Value};
 
@@ -43,27 +46,24 @@ impl Syntax {
         })
     }
 
-    pub(super) fn fill_text(self, mut text: &str, parameters: &Value) -> Option<String> {
-        let mut filled = String::new();
-        while let Some((before, rest)) = text.split_once("{{") {
-            let (mut action, after) = rest.split_once("}}")?;
-            filled += before;
-            text = after;
-            if let Some(inner) = action.strip_prefix("- ") {
-                filled.truncate(filled.trim_end().len());
-                action = inner;
-            }
-            if let Some(inner) = action.strip_suffix(" -") {
-                (action, text) = (inner, text.trim_start());
-            }
-            filled += &scalar(&match self {
-                Self::Plain => plain_parameter(action.trim(), parameters).clone(),
-                Self::Go => pipeline(action, parameters)?,
-            })?;
-            (filled.len() <= TEXT_BYTES_MAX).then_some(())?;
+    pub(super) fn fill_text(self, text: &str, parameters: &Value) -> Option<String> {
+        match self {
+            Self::Plain => fill_plain(text, parameters),
+            Self::Go => go::fill(text, parameters),
         }
-        Some(filled + text)
     }
+}
+
+fn fill_plain(mut text: &str, parameters: &Value) -> Option<String> {
+    let mut filled = String::new();
+    while let Some((before, rest)) = text.split_once("{{") {
+        let (name, after) = rest.split_once("}}")?;
+        filled += before;
+        filled += &scalar(plain_parameter(name.trim(), parameters))?;
+        text = after;
+        (filled.len() <= TEXT_BYTES_MAX).then_some(())?;
+    }
+    Some(filled + text)
 }
 
 /// Makes a text a valid name of an object.
@@ -93,83 +93,6 @@ fn field<'a>(path: &str, parameters: &'a Value) -> &'a Value {
     names.fold(parameters, |value, name| &value[name])
 }
 
-fn pipeline(action: &str, parameters: &Value) -> Option<Value> {
-    let mut piped = None;
-    for command in tokens(action)?.split(|token| *token == "|") {
-        let (first, rest) = command.split_first()?;
-        let arguments = rest.iter().map(|token| operand(token, parameters));
-        let mut arguments: Vec<Value> = arguments.collect::<Option<_>>()?;
-        arguments.extend(piped);
-        piped = Some(if arguments.is_empty() {
-            operand(first, parameters)?
-        } else {
-            call(first, &arguments)?
-        });
-    }
-    piped
-}
-
-fn tokens(action: &str) -> Option<Vec<&str>> {
-    let (mut rest, mut tokens) = (action.trim(), Vec::new());
-    while let Some(first) = rest.chars().next() {
-        let length = match first {
-            '"' | '`' => rest[1..].find(first)? + 2,
-            '|' => 1,
-            _ => rest
-                .find(|c: char| c.is_whitespace() || c == '|')
-                .unwrap_or(rest.len()),
-        };
-        tokens.push(&rest[..length]);
-        rest = rest[length..].trim_start();
-    }
-    Some(tokens)
-}
-
-fn operand(token: &str, parameters: &Value) -> Option<Value> {
-    let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
-    if token.starts_with('.') && token.chars().all(is_name) {
-        Some(field(token, parameters).clone())
-    } else if token.starts_with('`') {
-        Some(token.trim_matches('`').into())
-    } else {
-        serde_json::from_str(token).ok()
-    }
-}
-
-fn call(function: &str, arguments: &[Value]) -> Option<Value> {
-    match (function, arguments) {
-        ("index", [start, keys @ ..]) => {
-            let found = keys
-                .iter()
-                .try_fold(start, |value, key| match key.as_u64() {
-                    Some(position) => value.get(usize::try_from(position).ok()?),
-                    None => Some(&value[key.as_str()?]),
-                });
-            return found.cloned();
-        }
-        ("default", [default, value]) => {
-            let is_empty = value.is_null() || *value == "" || *value == false || *value == 0;
-            return Some(if is_empty { default } else { value }.clone());
-        }
-        _ => {}
-    }
-    let texts: Vec<String> = arguments.iter().map(scalar).collect::<Option<_>>()?;
-    let text = match (function, &texts[..]) {
-        ("toString", [text]) => text.clone(),
-        ("lower", [text]) => text.to_lowercase(),
-        ("upper", [text]) => text.to_uppercase(),
-        ("normalize", [text]) => normalize(text),
-        ("quote", [text]) if text.len() <= TEXT_BYTES_MAX => Value::from(&**text).to_string(),
-        ("trimPrefix", [start, text]) => text.strip_prefix(start).unwrap_or(text).to_owned(),
-        ("trimSuffix", [end, text]) => text.strip_suffix(end).unwrap_or(text).to_owned(),
-        ("replace", [old, new, text]) if new.len() * text.len() <= TEXT_BYTES_MAX => {
-            text.replace(old, new)
-        }
-        _ => return None,
-    };
-    Some(text.into())
-}
-
 fn scalar(value: &Value) -> Option<String> {
     (value.is_string() || value.is_number() || value.is_boolean()).then(|| plain(value))
 }
@@ -186,7 +109,38 @@ mod tests {
         let go = |text| Syntax::Go.fill_text(text, &parameters);
         let text = r#"{{ index .path.segments 1 | normalize }} {{- .x | default "|" }}{{.n}}"#;
         assert_eq!(go(text).as_deref(), Some("b-c|1"));
-        for text in ["{{ .x }}", "{{ if .n }}a{{ end }}", "{{ (.n) }}", "{{ .n"] {
+        for (text, expected) in [
+            (
+                r#"{{ if eq .n 2 }}a{{ else if not .x }}b{{ else }}c{{ end }}"#,
+                "b",
+            ),
+            (r#"{{ dig "path" "x" (printf "%s-%d" "a" .n) . }}"#, "a-1"),
+            (
+                "{{ range $i, $s := .path.segments }}{{ $i }}{{ $s }}{{ $.n }}{{ end }}",
+                "0a11B_c1",
+            ),
+            (
+                "{{ $a := 1 }}{{ with .path }}{{ $a = .path }}{{ end }} {{- /* a */ -}} {{ $a }}",
+                "a/B_c",
+            ),
+            (r#"{{ if and (hasKey . "x") (sha1sum .x) }}a{{ end }}"#, ""),
+            (
+                "a:{{ .path.segments | toYaml | nindent 2 }}",
+                "a:\n  - a\n  - B_c",
+            ),
+        ] {
+            assert_eq!(go(text).as_deref(), Some(expected), "{text}");
+        }
+        let deep = format!("{{{{ {}1{} }}}}", "(".repeat(99), ")".repeat(99));
+        let long = "{{ range $.path.segments }}".repeat(25) + &"{{ end }}".repeat(25);
+        for text in [
+            "{{ .x }}",
+            "{{ if .n }}a",
+            "{{ now }}",
+            "{{ .n",
+            &deep,
+            &long,
+        ] {
             assert_eq!(go(text), None, "{text}");
         }
         let plain = |text| Syntax::Plain.fill_text(text, &parameters);

@@ -169,6 +169,29 @@ pub(crate) fn names(document: &Value) -> BTreeSet<String> {
     }
 }
 
+/// Turns the placeholders of Argo CD's plugins, such as `<path:shop#domain>`, into variables.
+pub(super) fn from_placeholders(document: &mut Value) {
+    match document {
+        Value::String(text) => {
+            let mut parts = text.split('<');
+            let mut result = parts.next().unwrap_or_default().to_owned();
+            for part in parts {
+                match part.split_once('>') {
+                    Some((name, rest)) if name.contains(':') && !name.contains(' ') => {
+                        let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+                        result += &format!("${{{name}}}{rest}");
+                    }
+                    _ => result += &format!("<{part}"),
+                }
+            }
+            *text = result;
+        }
+        Value::Array(items) => items.iter_mut().for_each(from_placeholders),
+        Value::Object(fields) => fields.values_mut().for_each(from_placeholders),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
+
 fn replace(text: &str, value_of: &mut dyn FnMut(&str, &str) -> Option<String>) -> String {
     let (mut result, mut copied) = (String::new(), 0);
     for (place, name, rest) in variables(text) {

@@ -20,6 +20,7 @@ use operator_source::Manifests;
 use operator_status::status_problems;
 use operator_translate::{ServedAs, Translation};
 
+use super::extensions::{Extensions, lacks_shardway};
 use super::foreign::project_words;
 use super::ignored::{self, Ignore, above};
 use super::unjudged::{self, Sides};
@@ -48,7 +49,9 @@ pub(super) fn compare(
     ignore: &Ignore,
     scope: &Scope,
 ) -> anyhow::Result<Plan> {
+    let is_foreign = lacks_shardway(old.files().chain(new.files()).flat_map(File::objects));
     let adopted = adopt_classes([&mut old, &mut new]);
+    let is_foreign = is_foreign || !adopted.is_empty();
     let controllers = adopted
         .values()
         .flatten()
@@ -62,7 +65,7 @@ pub(super) fn compare(
     let ignore = &changes.ignore;
     let mut plan = Plan {
         unknown: changes.unknown,
-        notes: changes.note.into_iter().collect(),
+        notes: changes.notes,
         ..Plan::default()
     };
     plan.notes.extend(
@@ -99,12 +102,13 @@ pub(super) fn compare(
     }));
     let (mut stand_ins, mut namespaces) = (StandIns::default(), BTreeSet::new());
     for files in &sets {
-        let sides = files
+        let mut sides = files
             .each_ref()
             .map(|files| input::load(files, &mut stand_ins));
         let keys = sides.iter().flat_map(|side| side.objects.keys());
         namespaces.extend(keys.map(|key| key.namespace.to_string()));
-        let part = compare_set(sides, &controllers, ignore, scope);
+        let extensions = Extensions::detach(files, &mut sides, is_foreign);
+        let part = compare_set(sides, &extensions, &controllers, ignore, scope);
         if !part.errors.is_empty() {
             return Ok(part);
         }
@@ -168,6 +172,7 @@ fn cut(plan: &mut Plan) {
 /// Compares the objects of one environment.
 fn compare_set(
     mut loaded: [Loaded; 2],
+    extensions: &Extensions,
     controllers: &BTreeSet<String>,
     ignore: &Ignore,
     scope: &Scope,
@@ -212,12 +217,14 @@ fn compare_set(
     // A mistyped name must not pass silently.
     let assumed = referred
         .keys()
-        .filter(|key| !known.contains_key(key) && scope.contains(&key.namespace));
+        .filter(|key| !known.contains_key(key) && scope.contains(&key.namespace))
+        .filter(|key| !extensions.backends.contains(key));
     let assumed = Vec::from_iter(
         assumed
             .map(|key| format!("{key} is not in the manifests; the plan assumes that it exists")),
     );
-    let mistyped = mistyped_services(&sides, &referred);
+    let mut mistyped = mistyped_services(&sides, &referred);
+    mistyped.retain(|mistyped| !extensions.backends.contains(&mistyped.missing));
     placeholders.extend(referred);
     sides
         .iter_mut()
@@ -266,7 +273,10 @@ fn compare_set(
         controllers,
     };
     plan.unknown.extend(doubts.unknown(ignore, scope));
+    let extended = extensions.unknown(&loaded, &plan.request_changes);
+    plan.unknown.extend(extended.into_iter().map(not_known));
     plan.notes.extend(doubts.notes(scope));
+    plan.notes.extend(extensions.notes(&own));
     plan.notes.extend(assumed);
     let doubtful = doubtful(&own, &sides, problems, &loaded).into_iter();
     plan.unknown.extend(doubtful.map(|key| NotCompared {

@@ -38,12 +38,21 @@ pub(super) struct Links {
     referred: BTreeSet<(String, String)>,
     /// The kinds that an object of another project implements.
     composed: BTreeSet<String>,
-    /// The kinds and names that deployers of the new state use, beyond what the plan has rendered.
+    /// The namespaces and names of the Services that the new routes use, and the manifests lack.
+    missing_services: BTreeSet<(String, String)>,
+    used: [Used; 2],
+}
+
+/// What the objects of one state read.
+#[derive(Default)]
+struct Used {
+    /// The kinds and names that deployers use, beyond what the plan has rendered.
     sources: BTreeSet<(String, String)>,
+    /// The kinds and names of the filters and backends of routes.
+    extensions: BTreeSet<(String, String)>,
     /// Each of these has namespaces and names.
     certificates: BTreeSet<(String, String)>,
     data: BTreeSet<(String, String)>,
-    missing_services: BTreeSet<(String, String)>,
 }
 
 /// The words in a controller's or class's name that can be those of its project.
@@ -71,45 +80,62 @@ impl Links {
             ..Self::default()
         };
         let documents = |side: usize| sides[side].files().flat_map(File::objects);
-        for document in documents(0).chain(documents(1)) {
-            match Unused::of(&document.group, &document.kind) {
-                None => links.add_own(document),
-                Some(Unused::Foreign) => links.add_composed(&document.object["spec"]),
-                Some(Unused::Routing | Unused::Unrelated) => {}
+        for side in [0, 1] {
+            for document in documents(side) {
+                match Unused::of(&document.group, &document.kind) {
+                    None => {
+                        links.add_own(document);
+                        links.used[side].add_own(document);
+                    }
+                    Some(Unused::Foreign) => links.add_composed(&document.object["spec"]),
+                    Some(Unused::Routing | Unused::Unrelated) => {}
+                }
             }
         }
-        for document in documents(1) {
-            let is_foreign = Unused::of(&document.group, &document.kind) == Some(Unused::Foreign);
-            if is_foreign && links.is_routing(document) {
-                links.add_user(document);
+        for side in [0, 1] {
+            for document in documents(side) {
+                let unused = Unused::of(&document.group, &document.kind);
+                if is_source(document)
+                    || (unused == Some(Unused::Foreign) && links.is_routing(document))
+                {
+                    links.used[side].add_user(document);
+                }
             }
-        }
-        for followed in &sides[1].followed {
-            let mut used = Self::default();
-            used.add_user(&followed.document);
-            links.data.extend(used.data);
-            // The output shows the effect of a chart's version.
-            used.sources.retain(|(kind, name)| {
-                let is_named = |source: &&Document| (&source.kind, &source.name) == (kind, name);
-                followed.source.is_none()
-                    || documents(1)
-                        .filter(is_named)
-                        .any(|source| followed.source.as_ref() != Some(&source.object["spec"]))
-            });
-            links.sources.extend(used.sources);
+            for followed in &sides[side].followed {
+                let mut used = Used::default();
+                used.add_user(&followed.document);
+                // The output shows the effect of a chart's version.
+                used.sources.retain(|(kind, name)| {
+                    let is_named =
+                        |source: &&Document| (&source.kind, &source.name) == (kind, name);
+                    followed.source.is_none()
+                        || documents(side)
+                            .filter(is_named)
+                            .any(|source| followed.source.as_ref() != Some(&source.object["spec"]))
+                });
+                links.used[side].data.extend(used.data);
+                links.used[side].sources.extend(used.sources);
+            }
         }
         links.add_missing_services(documents(1));
         links
     }
 
-    pub(super) fn bearing(&self, document: &Document) -> Bearing {
-        let has = |names: &BTreeSet<(String, String)>| may_write(document, names);
+    /// `users` selects the states whose objects can read it.
+    pub(super) fn bearing(&self, document: &Document, users: [bool; 2]) -> Bearing {
+        let states = self.used.iter().zip(users);
+        let states: Vec<&Used> = states
+            .filter_map(|(used, counts)| counts.then_some(used))
+            .collect();
         let identity = (document.kind.clone(), document.name.clone());
+        let provides = |used: &&Used| {
+            may_write(document, &used.certificates) || used.sources.contains(&identity)
+        };
         if self.is_routing(document) {
             Bearing::Routing
-        } else if has(&self.data) {
+        } else if states.iter().any(|used| may_write(document, &used.data)) {
             Bearing::Writer
-        } else if has(&self.certificates) || self.sources.contains(&identity) {
+        } else if states.iter().any(provides) {
             Bearing::Provider
         } else if self.may_create_backend(document) {
             Bearing::Backend
@@ -118,10 +144,20 @@ impl Links {
         }
     }
 
+    /// Whether it is a filter or a backend that only the routes of one state use, and is attached
+    /// to nothing by itself.
+    pub(super) fn is_extension_only_in(&self, side: usize, document: &Document) -> bool {
+        let identity = (document.kind.clone(), document.name.clone());
+        self.used[side].extensions.contains(&identity)
+            && !self.used[1 - side].extensions.contains(&identity)
+            && !document.kind.ends_with("Service")
+            && !document.kind.ends_with("Policy")
+    }
+
     fn is_routing(&self, document: &Document) -> bool {
         let (group, kind) = (&document.group, &document.kind);
         // Like Kubernetes' own, it filters packets, which a plan does not cover.
-        if kind.ends_with("NetworkPolicy") {
+        if kind.ends_with("NetworkPolicy") || only_observes(group) || is_source(document) {
             return false;
         }
         let has_routing_name = content::is_routing_name(kind)
@@ -159,25 +195,6 @@ impl Links {
             self.referred
                 .extend(list(value).chain([value]).filter_map(kind_and_name));
         });
-        for reference in data_references(document) {
-            let is_served = reference.pointer.contains("/certificateRefs/")
-                || reference.pointer.starts_with("/spec/tls/") && document.kind == "Ingress";
-            let names = if is_served {
-                &mut self.certificates
-            } else {
-                &mut self.data
-            };
-            names.insert((reference.namespace, reference.name));
-        }
-        let annotations = document.object["metadata"]["annotations"].as_object();
-        for (name, value) in annotations.into_iter().flatten() {
-            if name.contains("secret") {
-                let value = text(value);
-                let own = (&*document.namespace, &*value);
-                let (namespace, name) = value.split_once('/').unwrap_or(own);
-                self.data.insert((namespace.into(), name.into()));
-            }
-        }
     }
 
     /// Crossplane and kro name the kinds that they turn into other objects in this way.
@@ -190,34 +207,6 @@ impl Links {
             {
                 self.composed
                     .extend(value["kind"].as_str().map(str::to_owned));
-            }
-        });
-    }
-
-    /// Adds what a deployer, or the configuration of another gateway, reads.
-    fn add_user(&mut self, document: &Document) {
-        let spec = &document.object["spec"];
-        let installs = content::installs(spec);
-        each_field(spec, &mut |field, value| {
-            if !installs && field.to_lowercase().ends_with("name") {
-                let names = strings(value).map(|name| (document.namespace.clone(), name.into()));
-                self.data.extend(names);
-            }
-            for reference in list(value).chain([value]) {
-                let Some((kind, name)) = kind_and_name(reference) else {
-                    continue;
-                };
-                // A value with another path is a password or the like.
-                let path = reference["targetPath"].as_str();
-                if field == "healthChecks"
-                    || path.is_some_and(|path| !content::is_routing_name(path))
-                {
-                    continue;
-                } else if kind == "Secret" || kind == "ConfigMap" {
-                    self.data.insert((document.namespace.clone(), name));
-                } else {
-                    self.sources.insert((kind, name));
-                }
             }
         });
     }
@@ -258,6 +247,76 @@ impl Links {
     }
 }
 
+impl Used {
+    fn add_own(&mut self, document: &Document) {
+        each_field(&document.object["spec"], &mut |field, value| {
+            if field == "extensionRef" || field == "backendRefs" {
+                let references = list(value).chain([value]);
+                self.extensions.extend(references.filter_map(kind_and_name));
+            }
+        });
+        for reference in data_references(document) {
+            let is_served = reference.pointer.contains("/certificateRefs/")
+                || reference.pointer.starts_with("/spec/tls/") && document.kind == "Ingress";
+            let names = if is_served {
+                &mut self.certificates
+            } else {
+                &mut self.data
+            };
+            names.insert((reference.namespace, reference.name));
+        }
+        let annotations = document.object["metadata"]["annotations"].as_object();
+        for (name, value) in annotations.into_iter().flatten() {
+            if name.contains("secret") {
+                let value = text(value);
+                let own = (&*document.namespace, &*value);
+                let (namespace, name) = value.split_once('/').unwrap_or(own);
+                self.data.insert((namespace.into(), name.into()));
+            }
+        }
+    }
+
+    /// Adds what a deployer, or the configuration of another gateway, reads.
+    fn add_user(&mut self, document: &Document) {
+        let spec = &document.object["spec"];
+        let installs = content::installs(spec) || is_source(document);
+        each_field(spec, &mut |field, value| {
+            if !installs && field.to_lowercase().ends_with("name") {
+                let names = strings(value).map(|name| (document.namespace.clone(), name.into()));
+                self.data.extend(names);
+            }
+            for reference in list(value).chain([value]) {
+                let Some((kind, name)) = kind_and_name(reference) else {
+                    continue;
+                };
+                // A value with another path is a password or the like.
+                let path = reference["targetPath"].as_str();
+                if field == "healthChecks"
+                    || path.is_some_and(|path| !content::is_routing_name(path))
+                {
+                    continue;
+                } else if kind == "Secret" || kind == "ConfigMap" {
+                    self.data.insert((document.namespace.clone(), name));
+                } else {
+                    self.sources.insert((kind, name));
+                }
+            }
+        });
+    }
+}
+
+/// A source of Flux installs nothing by itself.
+fn is_source(document: &Document) -> bool {
+    document.group == "source.toolkit.fluxcd.io"
+}
+
+/// Whether a group is for metrics, alerts or the tags of images. Their `route` is one of alerts.
+fn only_observes(group: &str) -> bool {
+    let mut words = group.split('.');
+    words.any(|word| word == "monitoring" || word == "notification")
+        || group == "image.toolkit.fluxcd.io"
+}
+
 /// Whether a path of fields can decide the name or the ports of a Service.
 pub(super) fn is_about_services(path: &str) -> bool {
     let path = path.to_lowercase();
@@ -272,6 +331,9 @@ fn kind_and_name(reference: &Value) -> Option<(String, String)> {
 /// Whether the object has one of these names, or names one as its output. That can be copied to
 /// other namespaces.
 fn may_write(document: &Document, names: &BTreeSet<(String, String)>) -> bool {
+    if document.group.ends_with(".toolkit.fluxcd.io") {
+        return false;
+    }
     let namespace = written_namespace(document);
     let mut found = names.iter().any(|(own, name)| {
         *name == document.name && (namespace.is_empty() || *own == namespace || own == "default")
@@ -287,7 +349,11 @@ fn may_write(document: &Document, names: &BTreeSet<(String, String)>) -> bool {
             "metadata",
         ];
         if words.iter().any(|word| field.contains(word)) {
-            let outputs = list(value).chain([value]);
+            // A reference to a store of secrets names an input.
+            let outputs = list(value).chain([value]).filter(|output| {
+                let kind = output["kind"].as_str();
+                !field.contains("store") && matches!(kind, None | Some("Secret" | "ConfigMap"))
+            });
             let mut outputs =
                 outputs.flat_map(|output| [output, &output["name"], &output["secretName"]]);
             found |= outputs.any(|output| names.iter().any(|(_, name)| output == name));

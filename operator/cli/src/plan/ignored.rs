@@ -13,6 +13,7 @@ use operator_objects::{Document, Problem, Unused};
 use serde_json::Value;
 
 use super::content::differences;
+use super::extensions::{policy_settings, target_routes};
 use super::foreign::{Bearing, Links, is_about_services};
 use super::other_files::Reach;
 use super::verdict::not_known;
@@ -30,7 +31,7 @@ pub(super) struct Ignore {
     names: Vec<String>,
     /// Assume that changed objects of other projects and unrendered files have no effect if they mention nothing that routing reads
     #[arg(long = "ignore-unrelated")]
-    trusts_content: bool,
+    pub(super) trusts_content: bool,
     /// The files with invalid documents that no deployer reads.
     #[arg(skip)]
     unrelated: BTreeSet<String>,
@@ -39,8 +40,8 @@ pub(super) struct Ignore {
 /// The changes of the input that Shardway does not read.
 pub(super) struct Changes {
     pub(super) unknown: Vec<NotCompared>,
-    /// It names the changes that are taken to have no effect.
-    pub(super) note: Option<String>,
+    /// They name the changes that are taken to have no effect of their own.
+    pub(super) notes: Vec<String>,
     /// The user's flags, and the invalid files among those changes.
     pub(super) ignore: Ignore,
 }
@@ -89,7 +90,15 @@ pub(super) fn changes(
     findings.add_unread(sides, reach.as_ref(), ignore);
     let links =
         (ignore.trusts_content && !objects.is_empty()).then(|| Links::of(sides, controllers));
-    let mut related = findings.add_objects(objects, links.as_ref());
+    let mut notes = Vec::new();
+    objects.retain(|name, versions| {
+        let is_confined = is_confined(versions, &own, links.as_ref());
+        notes.extend(is_confined.then(|| {
+            format!("{name} is not read, but its change concerns only routes that are new, deleted or changed")
+        }));
+        !is_confined
+    });
+    let mut related = findings.add_objects(objects, links.as_ref(), &sides[1].missing_charts);
     let unrelated = reach.as_ref().map(|reach| unrelated_files(sides, reach));
     related.extend(findings.add_settings(settings, unrelated.as_ref()));
     let unrelated = unrelated.unwrap_or_default();
@@ -98,21 +107,74 @@ pub(super) fn changes(
         unrelated: names,
     } = findings;
     messages.extend(followed(sides));
+    let variables = changed_variables(sides, &own, &related);
+    // The plan has their output.
+    related.retain(|name, _| !sides[1].bootstraps.contains(name));
     messages.extend(used_by_foreign(&own, &related));
     let omitted = sides[1].omitted.iter();
     let omitted = omitted.filter(|(folder, _)| !ignore.covers_file(folder, folder));
     messages.extend(used_by_unrendered(&own, &related, omitted));
-    messages.extend(changed_variables(sides, &own, &related));
+    messages.extend(variables);
     let mut seen = BTreeSet::new();
     messages.retain(|message| seen.insert(message.clone()));
+    notes.extend((!names.is_empty()).then(|| {
+        let names = abridged(names.into_iter().collect());
+        format!("these changes concern nothing that routing reads, so --ignore-unrelated assumes that they have no effect: {names}")
+    }));
     Changes {
         unknown: messages.into_iter().map(not_known).collect(),
-        note: (!names.is_empty()).then(|| {
-            let names = abridged(names.into_iter().collect());
-            format!("these changes concern nothing that routing reads, so --ignore-unrelated assumes that they have no effect: {names}")
-        }),
-        ignore: Ignore { unrelated, ..ignore.clone() },
+        notes,
+        ignore: Ignore {
+            unrelated,
+            ..ignore.clone()
+        },
     }
+}
+
+/// Whether a policy, a filter or a backend of another project only comes or goes with the routes
+/// that use it. The comparison of requests lists those, and `extensions` finds the requests that
+/// move between them.
+fn is_confined(
+    [old, new]: &[Vec<&Document>; 2],
+    own: &BTreeMap<ObjectKey, [Vec<&Value>; 2]>,
+    links: Option<&Links>,
+) -> bool {
+    let has_routes_alone = |side: usize, routes: BTreeSet<ObjectKey>| {
+        routes.iter().all(|route| {
+            let versions = own.get(route);
+            versions
+                .is_some_and(|versions| versions[1 - side].is_empty() && !versions[side].is_empty())
+        })
+    };
+    let is_alone = |side: usize, document: &&Document| {
+        target_routes(document).is_some_and(|routes| has_routes_alone(side, routes))
+            || links.is_some_and(|links| links.is_extension_only_in(side, document))
+    };
+    if old.is_empty() {
+        return new.iter().all(|document| is_alone(1, document));
+    } else if new.is_empty() {
+        return old.iter().all(|document| is_alone(0, document));
+    }
+    old.len() == new.len()
+        && old.iter().zip(new).all(|(old, new)| {
+            let routes = target_routes(old).zip(target_routes(new));
+            routes.is_some_and(|(before, after)| {
+                let kept = |policy: &Document, others: &BTreeSet<ObjectKey>| {
+                    let references = list(&policy.object["spec"]["targetRefs"]);
+                    let is_kept = |reference: &&Value| {
+                        referent(reference, Kind::Gateway, &policy.namespace)
+                            .is_some_and(|route| others.contains(&route))
+                    };
+                    references.filter(is_kept).cloned().collect::<Vec<_>>()
+                };
+                before != after
+                    && policy_settings(old) == policy_settings(new)
+                    && old.object["spec"]["targetRef"] == new.object["spec"]["targetRef"]
+                    && kept(old, &after) == kept(new, &before)
+                    && has_routes_alone(0, &before - &after)
+                    && has_routes_alone(1, &after - &before)
+            })
+        })
 }
 
 impl Findings {
@@ -142,7 +204,9 @@ impl Findings {
             let versions = || old.iter().chain(new);
             let is_out_of_reach = reach.is_some_and(|reach| {
                 let texts: Vec<String> = versions().filter_map(|unread| unread.text()).collect();
-                versions().all(|unread| unread.is_unused) && !reach.covers(&last.name, &texts)
+                (versions().all(|unread| unread.is_unused) && !reach.covers(&last.name, &texts))
+                    || (versions().all(|unread| unread.is_switched_off)
+                        && !reach.may_apply(&last.name))
             });
             let is_for_pods = ignore.trusts_content
                 && old.len() == new.len()
@@ -165,13 +229,16 @@ impl Findings {
         &mut self,
         objects: Versions<'a, &'a Document>,
         links: Option<&Links>,
+        missing_charts: &BTreeMap<String, BTreeSet<String>>,
     ) -> Versions<'a> {
         let mut related = Versions::new();
         for (name, documents) in objects {
+            // What only one state has can take an input only from the users in the other state.
+            let users = [!documents[1].is_empty(), !documents[0].is_empty()];
             let bearings = documents
                 .iter()
                 .flatten()
-                .map(|document| Some(links?.bearing(document)));
+                .map(|document| Some(links?.bearing(document, users)));
             let bearing = bearings.max().flatten().unwrap_or(Bearing::Routing);
             let [old, new] = documents.map(|all| {
                 all.iter()
@@ -200,10 +267,15 @@ impl Findings {
                 };
                 if let Some(cause) = cause {
                     let is_chart = old.iter().chain(&new).any(|object| names_chart(object));
-                    let fix = if is_chart {
-                        "; to render its chart, see --charts and --pull-from"
-                    } else {
-                        ""
+                    let fix = match missing_charts.get(&name) {
+                        Some(charts) => format!(
+                            "; --charts and --pull-from lack {}",
+                            abridged(charts.iter().cloned().collect())
+                        ),
+                        None if is_chart => {
+                            "; to render its chart, see --charts and --pull-from".into()
+                        }
+                        None => String::new(),
                     };
                     let place = paths
                         .map(|paths| format!(" in {}", abridged(paths)))
@@ -409,9 +481,14 @@ fn followed(sides: [&Input; 2]) -> Vec<String> {
         }
     }
     all.retain(|_, [old, new]| old.len() == new.len() && !is_same(old, new));
-    all.keys()
-        .map(|name| format!("{name} has changed in a field that the plan does not apply"))
-        .collect()
+    let messages = all.iter().map(|(name, [old, new])| {
+        let pairs = old.iter().zip(new);
+        let paths: BTreeSet<String> = pairs.flat_map(|(old, new)| differences(old, new)).collect();
+        let paths = abridged(paths.into_iter().collect());
+        let separator = if paths.is_empty() { "" } else { ": " };
+        format!("{name} has changed in a field that the plan does not apply{separator}{paths}")
+    });
+    messages.collect()
 }
 
 /// An unchanged object of another project can read a changed ConfigMap or Secret, or lose its target.

@@ -20,6 +20,8 @@ pub(super) struct Reach<'a> {
     settings: BTreeSet<String>,
     /// The starts of the paths that a plugin or another program reads.
     programs: BTreeSet<String>,
+    /// Whether the path of a Kustomization of Flux has a variable.
+    has_open_path: bool,
     /// The names and texts of the unrendered files that define routing, or that a plugin reads.
     generators: OnceCell<Vec<(&'a str, String)>>,
 }
@@ -36,8 +38,13 @@ impl<'a> Reach<'a> {
         if !sides.into_iter().all(is_known) {
             return None;
         }
+        let has_open_path = sides.into_iter().flat_map(rendered).any(|document| {
+            let path = document.object["spec"]["path"].as_str();
+            is_deployer(document) && path.is_some_and(|path| path.contains('$'))
+        });
         let mut reach = Self {
             sides,
+            has_open_path,
             settings: BTreeSet::new(),
             programs: BTreeSet::new(),
             generators: OnceCell::new(),
@@ -50,6 +57,11 @@ impl<'a> Reach<'a> {
         });
         foreign.for_each(|document| reach.add(document));
         Some(reach)
+    }
+
+    /// Whether a deployer that the plan does not follow can apply a manifest.
+    pub(super) fn may_apply(&self, name: &str) -> bool {
+        self.has_open_path || is_below(name, &self.settings)
     }
 
     /// Whether a file can affect requests. `texts` are its versions.

@@ -92,7 +92,7 @@ impl Sides<'_> {
                 "the plan does not have the values of its variables"
             } else if self.may_be_skipped(key) {
                 "an annotation decides whether it is applied"
-            } else if stays && self.has_other_annotations(key) {
+            } else if stays && self.has_other_annotations(key, ignore) {
                 "another controller can read its annotations"
             } else if stays
                 && credentials.contains(key)
@@ -174,7 +174,7 @@ impl Sides<'_> {
 
     /// Any annotation of a Gateway can make its load balancer public. Of a route, another
     /// controller reads those of its own project.
-    fn has_other_annotations(&self, key: &ObjectKey) -> bool {
+    fn has_other_annotations(&self, key: &ObjectKey, ignore: &Ignore) -> bool {
         let is_gateway = Kind::of(key) == Some(Kind::Gateway);
         let is_route = Kind::of(key).is_some_and(|kind| kind.route().is_some());
         let is_read = is_gateway || (is_route && !self.controllers.is_empty());
@@ -189,7 +189,10 @@ impl Sides<'_> {
                 .into_iter()
                 .flatten();
             all.filter(|(name, _)| !name.contains(api::POOL_GROUP) && !is_about_order(name))
-                .filter(|(name, _)| is_gateway || is_of_controller(name))
+                .filter(|(name, _)| {
+                    is_of_controller(name)
+                        || (is_gateway && (!ignore.trusts_content || is_about_exposure(name)))
+                })
                 .collect::<Vec<_>>()
         });
         is_read
@@ -221,6 +224,17 @@ impl Sides<'_> {
         }
         keys
     }
+}
+
+/// Whether the name of an annotation suggests that it configures a load balancer or its clients.
+fn is_about_exposure(name: &str) -> bool {
+    #[rustfmt::skip] // a list
+    const WORDS: [&str; 16] = [
+        "service", "balancer", "lb", "vip", "ipam", "network", "internal", "private", "public",
+        "expos", "ingress", "gateway", "auth", "firewall", "prox", "tunnel",
+    ];
+    let name = name.to_lowercase();
+    WORDS.iter().any(|word| name.contains(word))
 }
 
 /// Whether a document that is not compared can decide about the requests of a changed object.

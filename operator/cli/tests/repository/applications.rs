@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use super::rendering::{CHART, with_chart, without_namespace};
 use super::*;
 
-fn argo(kind: &str, spec: &str) -> String {
+pub(super) fn argo(kind: &str, spec: &str) -> String {
     object(
         "argoproj.io/v1alpha1",
         kind,
@@ -18,7 +18,7 @@ fn argo(kind: &str, spec: &str) -> String {
 }
 
 #[track_caller]
-fn expect_definite((code, text): (i32, String), expected: i32, part: &str) {
+pub(super) fn expect_definite((code, text): (i32, String), expected: i32, part: &str) {
     assert!(
         code == expected && text.contains(part) && !text.contains("Not known"),
         "{code}: {text}"
@@ -55,6 +55,11 @@ fn the_applications_of_a_set_are_followed() {
     for equal in [
         set(list, "{{app}}", "apps/{{app}}"),
         set(&matrix, "{{ .app }}", "{{ .path.path }}"),
+        set(
+            list,
+            "{{ .app }}",
+            r#"{{ if hasKey . "path" }}{{ .path }}{{ else }}{{ printf "apps/%s" (dig "app" "" .) }}{{ end }}"#,
+        ),
     ] {
         expect_definite(repository.plan(&[("argo/set.yaml", &equal)]), 0, NO_EFFECT);
     }
@@ -159,7 +164,7 @@ fn a_release_gets_the_values_that_its_deployer_would_use() {
 }
 
 /// Has `shop-1.0.0.tgz` in `../charts`, whose version 2.0.0 has no policy.
-fn with_archives() -> Option<Repository> {
+pub(super) fn with_archives() -> Option<Repository> {
     let repository = with_chart(&[])?.with(Counterpart::Kustomize)?;
     for version in ["1.0.0", "2.0.0"] {
         repository.write(&[("chart/Chart.yaml", &CHART.replace("1.0.0", version))]);
@@ -174,7 +179,7 @@ fn with_archives() -> Option<Repository> {
     Some(repository)
 }
 
-fn release_from(url: &str) -> String {
+pub(super) fn release_from(url: &str) -> String {
     let spec = "spec: {chart: {spec: {chart: shop, version: 1.0.0, sourceRef: {kind: HelmRepository, name: a}}}, values: {protected: true}}";
     let release = object("helm.toolkit.fluxcd.io/v2", "HelmRelease", "shop", spec);
     let source = object(
@@ -296,4 +301,16 @@ fn helm_pulls_only_from_the_allowed_places() {
     let before = requests.load(Ordering::SeqCst);
     expect_definite(plan("2.0.0", ""), 1, OPENS);
     assert_eq!(requests.load(Ordering::SeqCst), before);
+}
+
+#[test]
+fn an_application_that_applies_itself_has_its_other_sources_followed() {
+    let sources = "destination: {namespace: shop}, sources: [{repoURL: a, path: argo}, {repoURL: a, path: shop}]";
+    let repository = Repository::new(&[
+        ("argo/root.yaml", &argo("Application", sources)),
+        ("shop/gateway.yaml", &without_namespace(GATEWAY)),
+        ("shop/route.yaml", &without_namespace(ROUTE)),
+        ("shop/policy.yaml", &without_namespace(POLICY)),
+    ]);
+    expect_definite(repository.plan(&[("shop/policy.yaml", "")]), 1, OPENS);
 }

@@ -267,3 +267,79 @@ fn a_problem_whose_cause_is_in_the_manifests_is_certain() {
         );
     }
 }
+
+fn flux(name: &str, spec: &str) -> String {
+    let spec = format!("spec: {{path: ./{name}, {spec}}}");
+    object(
+        "kustomize.toolkit.fluxcd.io/v1",
+        "Kustomization",
+        name,
+        &spec,
+    )
+}
+
+#[test]
+fn a_manifest_that_its_kustomization_leaves_out_is_unrelated() {
+    let Some(repository) = Repository::new(&[
+        ("cluster/shop.yaml", &flux("shop", "")),
+        ("shop/kustomization.yaml", "resources: [gateway.yaml]\n"),
+        ("shop/gateway.yaml", GATEWAY),
+    ])
+    .with(Counterpart::Kustomize) else {
+        return;
+    };
+    let changes = [("shop/route.yaml", ROUTE)];
+    let result = repository.plan_ignoring_unrelated(&changes);
+    expect(result, 0, &[NO_EFFECT, ASSUMED, "shop/route.yaml"]);
+    expect(repository.plan(&changes), 3, &[]);
+    let open = flux("other", "").replace("./other", "'./${FOLDER}'");
+    repository.write(&[("cluster/other.yaml", &open)]);
+    repository.commit();
+    expect(repository.plan_ignoring_unrelated(&changes), 3, &[]);
+}
+
+#[test]
+fn only_the_used_variables_of_a_bootstrap_matter() {
+    let variables = "postBuild: {substituteFrom: [{kind: ConfigMap, name: a}]}";
+    let map = object("v1", "ConfigMap", "a", "data: {HOST: a.test, ZONE: east}");
+    let repository = Repository::new(&[
+        ("cluster/flux.yaml", &flux("cluster", variables)),
+        ("cluster/map.yaml", &map),
+        ("cluster/route.yaml", &ROUTE.replace("shop.test", "${HOST}")),
+    ]);
+    let plan = |old, new| repository.plan(&[("cluster/map.yaml", &map.replace(old, new))]);
+    expect(plan("east", "west"), 0, &[NO_EFFECT]);
+    expect(plan("a.test", "b.test"), 3, &["${HOST}"]);
+}
+
+#[test]
+fn a_writer_matters_only_for_the_objects_that_have_read_its_secret() {
+    let secret = |name: &str| {
+        let spec = format!("secretStoreRef: {{name: users}}, target: {{name: {name}}}");
+        other("Copy", name, &spec)
+    };
+    let login = POLICY.replace(
+        "clientIPs: {allow: ['10.0.0.0/8']}",
+        "basicAuth: {secretRef: {name: users}}",
+    );
+    let repository = Repository::new(&[("gateway.yaml", GATEWAY)]);
+    let users = secret("users");
+    let new = [
+        ("route.yaml", ROUTE),
+        ("policy.yaml", &login),
+        ("users.yaml", &users),
+    ];
+    expect(repository.plan_ignoring_unrelated(&new), 0, &["is new"]);
+    repository.write(&new[..2]);
+    repository.commit();
+    let plan = |text: &str| repository.plan_ignoring_unrelated(&[("new.yaml", text)]);
+    expect(plan(&users), 3, &["may write"]);
+    expect(plan(&secret("backup")), 0, &[ASSUMED]);
+    let alerts = object(
+        "monitoring.test/v1",
+        "Alerts",
+        "a",
+        "spec: {route: {to: a}}",
+    );
+    expect(plan(&alerts), 0, &[ASSUMED]);
+}
