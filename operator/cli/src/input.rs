@@ -75,6 +75,8 @@ pub(crate) struct Repository {
 pub(crate) struct Input {
     /// The manifests, by a name for each folder or run of a renderer.
     pub(crate) sources: BTreeMap<String, Vec<File>>,
+    /// The sources that each root leads to.
+    pub(crate) roots: BTreeMap<String, Root>,
     /// What may have an effect that the manifests do not show.
     pub(crate) unread: Vec<Unread>,
     /// The objects of Flux and Argo CD whose manifests are among the sources.
@@ -93,6 +95,15 @@ pub(crate) struct Input {
     _tree: Option<Tree>,
 }
 
+/// A Kustomization, a chart or a folder of manifests that nothing in the repository applies.
+#[derive(Default)]
+pub(crate) struct Root {
+    /// The names of its own source, and of those that its deployers apply.
+    pub(crate) sources: BTreeSet<String>,
+    /// Whether it applies further folders.
+    pub(crate) has_deployers: bool,
+}
+
 /// A file or a folder that is not translated as it would be applied.
 pub(crate) struct Unread {
     /// Equal on both sides.
@@ -105,7 +116,8 @@ pub(crate) struct Unread {
     pub(crate) settings: Option<Value>,
     /// Whether it is a file that no renderer is known to need.
     pub(crate) is_unused: bool,
-    /// Whether it is a manifest that the Kustomizations above it leave out.
+    /// Whether it is a manifest in a hidden folder, or one that the Kustomizations above it
+    /// leave out.
     pub(crate) is_switched_off: bool,
     file: Option<PathBuf>,
     /// A digest of what else decides its effect.

@@ -6,6 +6,7 @@ mod folders;
 mod foreign;
 mod ignored;
 mod other_files;
+mod roots;
 mod running;
 mod text;
 mod unjudged;

@@ -141,7 +141,11 @@ fn flux_kustomization(
     let path = text(&take(spec, "path"));
     // The root is the default, and nearly always that of another repository.
     let is_root = path.trim_matches(['.', '/']).is_empty();
-    let folder = tree.folder(&path).filter(|_| !is_root)?;
+    let is_artifact = spec["sourceRef"]["kind"] != "GitRepository";
+    let folder = tree
+        .folder(&path)
+        .or_else(|| is_artifact.then(|| folder_of_artifact(&path, tree))?)
+        .filter(|_| !is_root)?;
     let mut fields = copied(spec);
     if let namespace @ Value::String(_) = take(spec, "targetNamespace") {
         fields.insert("namespace".into(), namespace);
@@ -169,6 +173,19 @@ fn flux_kustomization(
         rest,
         ..Deployment::default()
     })
+}
+
+/// An artifact is often made from one top-level folder, and its paths start there.
+fn folder_of_artifact(path: &str, tree: &Tree) -> Option<PathBuf> {
+    let path = path.trim_start_matches(['.', '/']);
+    // A single name, such as `deploy`, is too common.
+    path.trim_end_matches('/').contains('/').then_some(())?;
+    let starts = std::fs::read_dir(tree.root.as_ref()?).ok()?.flatten();
+    let names = starts.filter_map(|start| start.file_name().into_string().ok());
+    let mut found = names
+        .filter(|name| !name.starts_with('.'))
+        .filter_map(|name| tree.folder(&format!("{name}/{path}")));
+    found.next().filter(|_| found.next().is_none())
 }
 
 /// Without a Kustomization, Flux takes each manifest below a folder, and each Kustomization whole.

@@ -104,6 +104,16 @@ pub(super) fn read(
 
     let (mut input, mut consumed) = (Input::default(), BTreeSet::new());
     for sources in trees {
+        if let Some(first) = sources.first() {
+            let root = input.roots.entry(first.name.clone()).or_default();
+            root.sources
+                .extend(sources.iter().map(|source| source.name.clone()));
+            root.has_deployers |= sources.iter().any(|source| {
+                let mut followed = source.followed.iter();
+                !source.bootstraps.is_empty()
+                    || followed.any(|followed| followed.document.kind != "HelmRelease")
+            });
+        }
         for (position, mut source) in sources.into_iter().enumerate() {
             if position == 0 && source.failure.is_none() {
                 // Such as the values of an Application.
@@ -158,8 +168,9 @@ pub(super) fn read(
         let is_managed = is_in(path, &renderer.deployed)
             || path.parent().and_then(kustomization::file_in).is_some();
         // A folder that fails can have the deployer that is missing.
-        let is_switched_off = is_managed
-            && is_in(path, &built)
+        // Such as `.archive`.
+        let is_put_away = tree.name(path).starts_with('.') && !is_in(path, &renderer.deployed);
+        let is_switched_off = (is_put_away || (is_managed && is_in(path, &built)))
             && input.failures.is_empty()
             && tree.is_manifest(path)
             && tree.text(path).is_ok_and(|text| {

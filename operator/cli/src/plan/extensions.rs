@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey};
-use api_admin::plan::{Destination, RequestChange};
+use api_admin::plan::{Destination, Plan};
 use operator_objects::{Document, Unused};
 use serde_json::{Value, json};
 
@@ -101,7 +101,7 @@ impl Extensions {
     }
 
     /// The changes after which a request may have other extensions.
-    pub(super) fn unknown(&self, loaded: &[Loaded; 2], changes: &[RequestChange]) -> Vec<String> {
+    pub(super) fn unknown(&self, loaded: &[Loaded; 2], plan: &Plan) -> Vec<String> {
         let mut messages = BTreeSet::new();
         let none = Extended::default();
         let of = |side: usize, key: &ObjectKey| self.sides[side].get(key).unwrap_or(&none);
@@ -122,12 +122,27 @@ impl Extensions {
             }
         }
         let route = |destination: &Destination| destination.route.as_ref()?.key();
+        let changes = &plan.request_changes;
+        let mut moves: Vec<_> = changes.iter().map(|own| (&own.from, &own.to)).collect();
+        // A route can also be replaced by one at another address.
+        for lost in changes.iter().filter(|change| change.loses_route()) {
+            let successors = changes.iter().filter(|new| {
+                let mut backends = new.to.backends.iter();
+                new.from.route.is_none()
+                    && (new.requests.host == lost.requests.host
+                        || backends.any(|backend| lost.from.backends.contains(backend)))
+            });
+            moves.extend(successors.map(|new| (&lost.from, &new.to)));
+        }
+        if plan.omitted > 0 && !self.sides[0].values().all(Extended::is_plain) {
+            messages.insert(
+                "too many requests change to check their filters and policies of another project"
+                    .into(),
+            );
+        }
         // A request that reaches no backend needs no restriction.
-        for change in changes
-            .iter()
-            .filter(|change| !change.to.backends.is_empty())
-        {
-            let Some((from, to)) = route(&change.from).zip(route(&change.to)) else {
+        for (from, to) in moves.into_iter().filter(|(_, to)| !to.backends.is_empty()) {
+            let Some((from, to)) = route(from).zip(route(to)) else {
                 continue;
             };
             let (before, after) = (of(0, &from), of(1, &to));
@@ -217,6 +232,10 @@ impl Extensions {
 }
 
 impl Extended {
+    fn is_plain(&self) -> bool {
+        self.policies.is_empty() && self.filters.iter().all(Vec::is_empty)
+    }
+
     /// Whether it makes no difference which rule of either route gets a request, except for the
     /// policies of whole routes.
     fn has_uniform_rules(&self, other: &Self) -> bool {

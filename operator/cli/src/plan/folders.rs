@@ -273,7 +273,7 @@ fn compare_set(
         controllers,
     };
     plan.unknown.extend(doubts.unknown(ignore, scope));
-    let extended = extensions.unknown(&loaded, &plan.request_changes);
+    let extended = extensions.unknown(&loaded, &plan);
     plan.unknown.extend(extended.into_iter().map(not_known));
     plan.notes.extend(doubts.notes(scope));
     plan.notes.extend(extensions.notes(&own));

@@ -18,7 +18,7 @@ use super::foreign::{Bearing, Links, is_about_services};
 use super::other_files::Reach;
 use super::verdict::not_known;
 use crate::input::{File, Input, Role, Unread, parse_settings, variables};
-use crate::objects::{is_policy, list};
+use crate::objects::{is_policy, list, text};
 
 /// Names in one message.
 const NAMES_MAX: usize = 5;
@@ -107,6 +107,7 @@ pub(super) fn changes(
         unrelated: names,
     } = findings;
     messages.extend(followed(sides));
+    messages.extend(super::roots::moved(sides));
     let variables = changed_variables(sides, &own, &related);
     // The plan has their output.
     related.retain(|name, _| !sides[1].bootstraps.contains(name));
@@ -528,7 +529,7 @@ fn used_by_unrendered<'a>(
     foreign: &Versions<'_>,
     omitted: impl Iterator<Item = &'a (String, String)>,
 ) -> Vec<String> {
-    let mut changed: BTreeMap<String, &ObjectKey> = BTreeMap::new();
+    let mut changed = BTreeMap::<String, BTreeSet<&ObjectKey>>::new();
     for (key, versions) in own {
         let specs = versions.each_ref().map(|all| {
             let specs = all.iter().map(|object| &object["spec"]);
@@ -539,20 +540,33 @@ fn used_by_unrendered<'a>(
                 .iter()
                 .flatten()
                 .flat_map(|object| names_for_routes(key, object));
-            changed.extend(names.map(|name| (name, key)));
+            for name in names {
+                changed.entry(name).or_default().insert(key);
+            }
         }
     }
     if changed.is_empty() {
         return Vec::new();
     }
+    let specs = own
+        .values()
+        .flatten()
+        .flatten()
+        .map(|object| &object["spec"]);
+    let parameters: Vec<(&Value, &Value)> = specs
+        .filter_map(|spec| {
+            spec.get("infrastructure")
+                .unwrap_or(spec)
+                .get("parametersRef")
+        })
+        .map(|reference| (&reference["kind"], &reference["name"]))
+        .collect();
     let documents = foreign.iter().flat_map(|(name, [_, new])| {
-        // A policy defines no route.
-        let is_policy = |document: &Value| {
-            document["kind"]
-                .as_str()
-                .is_some_and(|kind| kind.ends_with("Policy"))
-        };
-        let others = new.iter().filter(move |document| !is_policy(document));
+        // Neither a policy nor the parameters of a Gateway define a route.
+        let others = new.iter().filter(|document| {
+            let identity = (&document["kind"], &document["metadata"]["name"]);
+            !text(identity.0).ends_with("Policy") && !parameters.contains(&identity)
+        });
         others.map(move |document| {
             (
                 name.clone(),
@@ -562,15 +576,42 @@ fn used_by_unrendered<'a>(
     });
     let mut users = BTreeMap::new();
     for (user, text) in documents.chain(omitted.cloned()) {
-        let words = text.split(|c: char| !c.is_alphanumeric() && c != '-' && c != '.');
-        for key in words.filter_map(|word| changed.get(word)) {
-            users.entry(*key).or_insert_with(|| user.clone());
+        let is_separator = |c: char| !c.is_alphanumeric() && c != '-' && c != '.';
+        let words: BTreeSet<&str> = text.split(is_separator).collect();
+        // Only an object tells in which namespaces its routes can be.
+        let may_be_in = |namespace: &String| {
+            !foreign.contains_key(&user)
+                || words.contains(&**namespace)
+                || user.split(is_separator).any(|word| word == namespace)
+        };
+        for key in words.iter().filter_map(|word| changed.get(*word)).flatten() {
+            let is_grant = Kind::of(key) == Some(Kind::ReferenceGrant);
+            if !is_grant || changed_grantees(&own[*key]).iter().any(may_be_in) {
+                users.entry(*key).or_insert_with(|| user.clone());
+            }
         }
     }
     let messages = users.into_iter().map(|(key, user)| {
         format!("{key} has changed, and {user} may define routes that depend on it")
     });
     messages.collect()
+}
+
+/// The namespaces that the versions of a ReferenceGrant permit different references.
+fn changed_grantees(versions: &[Vec<&Value>; 2]) -> BTreeSet<String> {
+    let [old, new] = versions.each_ref().map(|grants| {
+        let numbered = grants.iter().enumerate();
+        let permissions = numbered.flat_map(|(position, grant)| {
+            let spec = &grant["spec"];
+            list(&spec["from"]).map(move |from| {
+                let permission = format!("{position} {from} {}", spec["to"]);
+                (text(&from["namespace"]), permission)
+            })
+        });
+        permissions.collect::<BTreeSet<_>>()
+    });
+    let changed = old.symmetric_difference(&new);
+    changed.map(|(namespace, _)| namespace.clone()).collect()
 }
 
 /// The names that a route must use to depend on an object.
@@ -617,16 +658,18 @@ fn changed_variables(
     own: &BTreeMap<ObjectKey, [Vec<&Value>; 2]>,
     foreign: &Versions<'_>,
 ) -> Vec<String> {
-    let mut used: BTreeSet<String> = foreign
-        .values()
-        .flat_map(|[_, new]| new)
-        .flat_map(|new| variables::names(new))
-        .collect();
+    let mut used = [0, 1].map(|side| {
+        let objects = foreign.values().flat_map(|versions| &versions[side]);
+        let names = objects.flat_map(|object| variables::names(object));
+        names.collect::<BTreeSet<String>>()
+    });
     // The fields that define variables, by their object.
     let mut sources = Versions::new();
     for (key, versions) in own {
         if !matches!(Kind::of(key), Some(Kind::ConfigMap | Kind::Secret)) {
-            used.extend(versions[1].iter().flat_map(|new| variables::names(new)));
+            for (used, objects) in used.iter_mut().zip(versions) {
+                used.extend(objects.iter().flat_map(|object| variables::names(object)));
+            }
             continue;
         }
         let fields = versions.each_ref().map(|all| {
@@ -636,6 +679,8 @@ fn changed_variables(
         });
         sources.insert(key.to_string(), fields);
     }
+    // The value of a variable that only one state uses is compared with nothing.
+    let used = &used[0] & &used[1];
     let mut origins = Versions::new();
     for (side, input) in sides.iter().enumerate() {
         for document in input.followed.iter().map(|followed| &followed.document) {

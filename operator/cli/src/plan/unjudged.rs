@@ -270,6 +270,14 @@ fn relates(invalid: &Invalid, key: &ObjectKey, changed: &Value) -> bool {
             host.as_str().is_some_and(|host| host.starts_with('*'))
                 || list(&own["hostnames"]).any(|other| other == host)
         });
+    // A listener takes either requests or connections.
+    let takes_requests = |object: &Value| match object["kind"].as_str()? {
+        "HTTPRoute" | "GRPCRoute" => Some(true),
+        "TLSRoute" | "TCPRoute" | "UDPRoute" => Some(false),
+        _ => None,
+    };
+    let protocols = takes_requests(content).zip(takes_requests(changed));
+    let shares_hosts = shares_hosts && protocols.is_none_or(|(own, other)| own == other);
     of_invalid.contains(&name_of(changed))
         || of_changed.contains(&name_of(content))
         || (shares_hosts && !of_invalid.is_disjoint(&of_changed))

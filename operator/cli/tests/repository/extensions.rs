@@ -96,6 +96,7 @@ fn a_policy_can_come_and_go_with_its_routes() {
     for changes in [
         &[("login.yaml", "")][..],
         &[("route.yaml", &renamed), ("login.yaml", "")],
+        &[("route.yaml", &new), ("login.yaml", "")],
         &[("new.yaml", &narrower)],
         &[("new.yaml", &new), ("login.yaml", &weaker)],
         &[("new.yaml", &new), ("second.yaml", &wider)],
@@ -155,4 +156,40 @@ fn the_policy_of_a_new_route_can_replace_that_of_its_gateway() {
     repository.write(&[("shared.yaml", &shared)]);
     repository.commit();
     expect(repository.plan(&new), 3, &["requests move from"]);
+}
+
+#[test]
+fn an_invalid_route_for_connections_hides_no_request() {
+    let invalid = ROUTE.replace("  hostnames: ['shop.test']\n", "  unknown: 1\n");
+    let invalid = invalid.replace("admin, namespace", "other, namespace");
+    for (kind, code) in [("TLSRoute", 0), ("GRPCRoute", 3)] {
+        let repository = repository(&[("other.yaml", &invalid.replace("HTTPRoute", kind))]);
+        expect(repository.plan(&[("route.yaml", ROUTE)]), code, &["is new"]);
+    }
+}
+
+#[test]
+fn only_a_possible_route_depends_on_a_grant_or_a_listener() {
+    let release = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: a, namespace: blog}\nspec: {values: {backend: {namespace: shop}}}\n";
+    let parameters = object(
+        "other.test/v1",
+        "Proxy",
+        "a",
+        "spec: {service: {name: web}}",
+    );
+    let repository = repository(&[("release.yaml", release), ("proxy.yaml", &parameters)]);
+    for (namespace, code) in [("wiki", 0), ("blog", 3)] {
+        let spec = format!(
+            "spec: {{from: [{{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: {namespace}}}], to: [{{group: '', kind: Service}}]}}"
+        );
+        let grant = object(
+            "gateway.networking.k8s.io/v1beta1",
+            "ReferenceGrant",
+            "a",
+            &spec,
+        );
+        expect(repository.plan(&[("grant.yaml", &grant)]), code, &[]);
+    }
+    let moved = gateway().replace("port: 80", "port: 81");
+    expect(repository.plan(&[("gateway.yaml", &moved)]), 0, &[]);
 }

@@ -270,6 +270,7 @@ fn a_problem_whose_cause_is_in_the_manifests_is_certain() {
 
 fn flux(name: &str, spec: &str) -> String {
     let spec = format!("spec: {{path: ./{name}, {spec}}}");
+    let name = &name.replace('/', "-");
     object(
         "kustomize.toolkit.fluxcd.io/v1",
         "Kustomization",
@@ -288,7 +289,7 @@ fn a_manifest_that_its_kustomization_leaves_out_is_unrelated() {
     .with(Counterpart::Kustomize) else {
         return;
     };
-    let changes = [("shop/route.yaml", ROUTE)];
+    let changes = [("shop/route.yaml", ROUTE), (".archive/route.yaml", ROUTE)];
     let result = repository.plan_ignoring_unrelated(&changes);
     expect(result, 0, &[NO_EFFECT, ASSUMED, "shop/route.yaml"]);
     expect(repository.plan(&changes), 3, &[]);
@@ -310,6 +311,12 @@ fn only_the_used_variables_of_a_bootstrap_matter() {
     let plan = |old, new| repository.plan(&[("cluster/map.yaml", &map.replace(old, new))]);
     expect(plan("east", "west"), 0, &[NO_EFFECT]);
     expect(plan("a.test", "b.test"), 3, &["${HOST}"]);
+    let second = ROUTE.replace("admin, namespace", "b, namespace");
+    let added = [
+        ("cluster/map.yaml", &*map.replace("ZONE", "NEW")),
+        ("cluster/b.yaml", &*second.replace("shop.test", "${NEW}")),
+    ];
+    expect(repository.plan(&added), 0, &["of ${NEW}:", "is new"]);
 }
 
 #[test]
@@ -342,4 +349,22 @@ fn a_writer_matters_only_for_the_objects_that_have_read_its_secret() {
         "spec: {route: {to: a}}",
     );
     expect(plan(&alerts), 0, &[ASSUMED]);
+}
+
+#[test]
+fn a_folder_that_loses_its_deployer_is_not_taken_for_unchanged() {
+    let Some(repository) = Repository::new(&[
+        ("cluster/gateway.yaml", GATEWAY),
+        ("cluster/shop.yaml", &flux("apps/shop", "")),
+        ("kubernetes/apps/shop/route.yaml", ROUTE),
+    ])
+    .with(Counterpart::Kustomize) else {
+        return;
+    };
+    // The path is that in an artifact of the folder `kubernetes`.
+    let moved = flux("apps/shop", "targetNamespace: blog");
+    let result = repository.plan(&[("cluster/shop.yaml", &moved)]);
+    expect(result, 0, &["loses its route"]);
+    let result = repository.plan_ignoring_unrelated(&[("cluster/shop.yaml", "")]);
+    expect(result, 3, &["moves from what cluster applies"]);
 }
