@@ -116,9 +116,10 @@ pub(crate) struct Unread {
     pub(crate) settings: Option<Value>,
     /// Whether it is a file that no renderer is known to need.
     pub(crate) is_unused: bool,
-    /// Whether it is a manifest in a hidden folder, or one that the Kustomizations above it
-    /// leave out.
+    /// Whether it is a manifest that the Kustomizations above it leave out.
     pub(crate) is_switched_off: bool,
+    /// Whether it is in `.archive`, and no deployer names its folder.
+    pub(crate) is_archived: bool,
     file: Option<PathBuf>,
     /// A digest of what else decides its effect.
     context: Option<blake3::Hash>,
@@ -242,6 +243,7 @@ impl Unread {
             settings: None,
             is_unused: tree.contains(path),
             is_switched_off: false,
+            is_archived: false,
             file: Some(path.to_owned()),
             context: None,
         };
@@ -263,6 +265,7 @@ impl Unread {
             settings: None,
             is_unused: false,
             is_switched_off: false,
+            is_archived: false,
             file: None,
             context: Some(context),
         }

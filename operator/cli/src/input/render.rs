@@ -167,10 +167,11 @@ pub(super) fn read(
         let reason = "nothing that the plan renders uses it, but another program may";
         let is_managed = is_in(path, &renderer.deployed)
             || path.parent().and_then(kustomization::file_in).is_some();
+        let is_archived =
+            tree.name(path).starts_with(".archive") && !is_in(path, &renderer.deployed);
         // A folder that fails can have the deployer that is missing.
-        // Such as `.archive`.
-        let is_put_away = tree.name(path).starts_with('.') && !is_in(path, &renderer.deployed);
-        let is_switched_off = (is_put_away || (is_managed && is_in(path, &built)))
+        let is_switched_off = is_managed
+            && is_in(path, &built)
             && input.failures.is_empty()
             && tree.is_manifest(path)
             && tree.text(path).is_ok_and(|text| {
@@ -178,6 +179,7 @@ pub(super) fn read(
             });
         input.unread.push(Unread {
             is_switched_off,
+            is_archived,
             ..Unread::file(path, tree, reason)
         });
     }

@@ -205,9 +205,11 @@ impl Findings {
             let versions = || old.iter().chain(new);
             let is_out_of_reach = reach.is_some_and(|reach| {
                 let texts: Vec<String> = versions().filter_map(|unread| unread.text()).collect();
+                // A script can apply a manifest that is switched off, but none that is deleted.
+                let is_put_away = versions()
+                    .all(|unread| unread.is_archived || (unread.is_switched_off && new.is_empty()));
                 (versions().all(|unread| unread.is_unused) && !reach.covers(&last.name, &texts))
-                    || (versions().all(|unread| unread.is_switched_off)
-                        && !reach.may_apply(&last.name))
+                    || (is_put_away && !reach.may_apply(&last.name))
             });
             let is_for_pods = ignore.trusts_content
                 && old.len() == new.len()

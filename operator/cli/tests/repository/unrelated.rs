@@ -280,16 +280,21 @@ fn flux(name: &str, spec: &str) -> String {
 }
 
 #[test]
-fn a_manifest_that_its_kustomization_leaves_out_is_unrelated() {
+fn a_manifest_that_its_kustomization_leaves_out_can_be_archived() {
     let Some(repository) = Repository::new(&[
         ("cluster/shop.yaml", &flux("shop", "")),
         ("shop/kustomization.yaml", "resources: [gateway.yaml]\n"),
         ("shop/gateway.yaml", GATEWAY),
+        ("shop/route.yaml", ROUTE),
     ])
     .with(Counterpart::Kustomize) else {
         return;
     };
-    let changes = [("shop/route.yaml", ROUTE), (".archive/route.yaml", ROUTE)];
+    for name in ["shop/route.yaml", "shop/new.yaml", ".deploy/route.yaml"] {
+        let edited = [(name, &*ROUTE.replace("shop.test", "new.test"))];
+        expect(repository.plan_ignoring_unrelated(&edited), 3, &[name]);
+    }
+    let changes = [("shop/route.yaml", ""), (".archive/route.yaml", ROUTE)];
     let result = repository.plan_ignoring_unrelated(&changes);
     expect(result, 0, &[NO_EFFECT, ASSUMED, "shop/route.yaml"]);
     expect(repository.plan(&changes), 3, &[]);
