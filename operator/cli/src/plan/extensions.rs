@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey};
 use api_admin::plan::{Destination, Plan};
+use operator_objects::version::referent;
 use operator_objects::{Document, Unused};
 use serde_json::{Value, json};
 
-use super::ignored::above;
 use crate::input::{File, Loaded, Role};
 use crate::objects::{list, text};
 
@@ -247,13 +247,10 @@ impl Extended {
 
 fn targets(policy: &Document) -> Vec<ObjectKey> {
     let spec = &policy.object["spec"];
-    let references: Vec<&Value> = list(&spec["targetRefs"])
-        .chain(spec.get("targetRef"))
-        .collect();
-    above(
-        &json!({"spec": {"targetRefs": references}}),
-        &policy.namespace,
-    )
+    let references = list(&spec["targetRefs"]).chain(spec.get("targetRef"));
+    references
+        .filter_map(|reference| referent(reference, Kind::Gateway, &policy.namespace))
+        .collect()
 }
 
 fn is_route(key: &ObjectKey) -> bool {
