@@ -1,6 +1,7 @@
 //! Compares the versions of an object, in the JSON of their stored specs.
 
 mod difference;
+mod weights;
 
 use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, ROLLOUT_ANNOTATION};
 use api::{Kind, ObjectKey};
@@ -20,6 +21,12 @@ impl Version {
                 .and_then(|bytes| serde_json::from_slice(bytes).ok())
                 .unwrap_or_default(),
         )
+    }
+
+    /// Returns the stored spec; `None` if the object does not exist.
+    pub fn encode(&self) -> Option<std::sync::Arc<[u8]>> {
+        self.exists()
+            .then(|| self.0.to_string().into_bytes().into())
     }
 
     /// Whether the object exists.
@@ -88,24 +95,6 @@ impl Version {
     /// Equal for versions with the same effect.
     pub fn digest(&self) -> u64 {
         api_snapshot::hold::digest(self.content().to_string())
-    }
-
-    /// Whether they differ at most in the weights of backends.
-    pub fn differs_only_in_weights(&self, other: &Self) -> bool {
-        fn without_weights(mut value: Value) -> Value {
-            match &mut value {
-                Value::Object(fields) => fields.retain(|name, field| {
-                    *field = without_weights(field.take());
-                    name != "weight" && !name.ends_with("/canary-weight")
-                }),
-                Value::Array(all) => all
-                    .iter_mut()
-                    .for_each(|item| *item = without_weights(item.take())),
-                _ => {}
-            }
-            value
-        }
-        without_weights(self.content()) == without_weights(other.content())
     }
 
     /// The objects in a list of references of the spec, such as `parentRefs`. `own` is the namespace of this object.

@@ -139,6 +139,11 @@ impl<'a> Records<'a> {
         cause_of_hold(self.versions.holds().hold_of_edit(committed, key, new)?)
     }
 
+    /// Returns whether a new version of a held object changes only weights, which take effect at once.
+    pub fn passes_weights(&self, key: &ObjectKey, new: &Version) -> bool {
+        self.versions.holds().passes_weights(key, new)
+    }
+
     /// Returns the Rollback that pins an object.
     pub fn rollback_of(&self, key: &ObjectKey) -> Option<ObjectKey> {
         self.versions.holds().rollback_of(key)

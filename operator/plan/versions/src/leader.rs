@@ -22,6 +22,7 @@ mod pins;
 mod report;
 mod steps;
 mod takeover;
+mod weights;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

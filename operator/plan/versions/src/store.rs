@@ -25,7 +25,7 @@ use self::specs::Specs;
 pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
 pub use self::translating::{ChangedTenants, References};
 pub(crate) use self::translating::{Scope, Translated};
-use crate::committed::{Spec, committed_spec, decode_stored};
+use crate::committed::{Spec, decode_stored};
 use crate::last_good::{Kept, LastGood, Unreadable};
 
 /// The objects in their served versions.
@@ -173,9 +173,9 @@ impl Store {
         }
     }
 
-    /// Keeps the committed spec of an object whose entries only a canary serves.
-    pub(crate) fn keep_committed_spec(&mut self, committed: &RoutingSnapshot, key: &ObjectKey) {
-        self.specs.store(key, committed_spec(committed, key));
+    /// Sets the spec of an object whose entries only a canary serves.
+    pub(crate) fn set_spec_to_commit(&mut self, key: &ObjectKey, spec: Spec) {
+        self.specs.store(key, spec);
     }
 
     /// Notes that the source has read an object, although the index does not get that version.

@@ -31,6 +31,8 @@ enum Wait {
     },
     /// The edit is the version that has failed.
     Reverted,
+    /// The hold stays, but the weights of the edit take effect.
+    ExceptWeights,
     Batch,
     Stage,
 }
@@ -78,6 +80,7 @@ impl Holds {
         let now = records.hold(key).map(|hold| hold.cause);
         let next = match committed_fact(objects.snapshot, &FactKey::Pin(key.clone())) {
             _ if !new.exists() => None,
+            _ if records.passes_weights(key, new) => Some(Wait::ExceptWeights),
             Some(Fact::Pin(Pin::Rollback { name, accepted, .. }, _)) => Some(Wait::Pin {
                 rollback: name,
                 accepted,
@@ -99,7 +102,7 @@ impl Holds {
             let event = match wait {
                 Wait::Pin { rollback, .. } => format!("ends the pin of Rollback {rollback}"),
                 Wait::Batch => "leaves its batch".into(),
-                Wait::Reverted | Wait::Stage => "skips its stage".into(),
+                Wait::Reverted | Wait::ExceptWeights | Wait::Stage => "skips its stage".into(),
             };
             return Some(format!(
                 "this edit {event}, so all shards get it at once: with the earlier version, {violation}"
@@ -108,6 +111,7 @@ impl Holds {
         let next = match (&self.next, &self.now) {
             (Some(Wait::Pin { .. }), _) => "keeps the pin, so it has no effect yet",
             (Some(Wait::Reverted), _) => "stays reverted",
+            (Some(Wait::ExceptWeights), _) => "changes only weights, which take effect at once",
             (Some(Wait::Batch), _) => "waits for its batch",
             (Some(Wait::Stage), _) => "waits for a stage",
             (None, Some(_)) => "takes effect at once",
@@ -203,7 +207,7 @@ fn violations_of(
                 !loss.is_among(&accepted.iter().copied().collect::<BTreeSet<_>>())
             }
             Wait::Batch => !has_other_backend,
-            Wait::Reverted | Wait::Stage => true,
+            Wait::Reverted | Wait::ExceptWeights | Wait::Stage => true,
         };
         let violation = format!("requests would lose a restriction ({})", loss.guard.name());
         let ended = suspects.into_iter().filter(ends);
@@ -213,7 +217,9 @@ fn violations_of(
     if let Some(interruption) = committed.and_then(|old| Interruption::of(old, live, mixture)) {
         let ends = |key: &&ObjectKey| match waiting.get(*key) {
             Some(Wait::Pin { .. } | Wait::Reverted) => interruption == Interruption::Unserved,
-            Some(Wait::Batch | Wait::Stage) => interruption != Interruption::Settings,
+            Some(Wait::ExceptWeights | Wait::Batch | Wait::Stage) => {
+                interruption != Interruption::Settings
+            }
             None => false,
         };
         let violation = "requests would lose their route, backend or settings";

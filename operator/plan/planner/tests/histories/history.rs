@@ -14,7 +14,9 @@ use proptest::sample::select;
 use serde_json::json;
 
 use crate::leader::Leader;
-use crate::manifests::{INGRESS_HOST, Manifest, OWNED_HOST, ROUTES, Route, any_manifest, object};
+use crate::manifests::{
+    Extra, INGRESS_HOST, Manifest, OWNED_HOST, ROUTES, Route, Rule, any_manifest, object,
+};
 use crate::objects::{Objects, References};
 use crate::plan;
 use crate::shard::{Answer, Answers, Request};
@@ -29,6 +31,8 @@ pub(crate) enum Step {
     ApplyInBatch(Manifest),
     Delete(usize),
     Rename(usize, &'static str),
+    /// A route with a canary gets this path for its first rule, or else the opposite weights.
+    EditCanary(usize, Option<&'static str>),
     /// The object gets a version that its schema refuses.
     Spoil(usize),
     /// To the state before this number of steps.
@@ -56,6 +60,7 @@ pub(crate) fn any_step() -> impl Strategy<Value = Step> {
         3 => any_manifest().prop_map(Step::ApplyInBatch),
         3 => (0..12_usize).prop_map(Step::Delete),
         2 => (0..3_usize, select(ROUTES)).prop_map(|(number, name)| Step::Rename(number, name)),
+        3 => (0..3_usize, select(&[None, None, Some("/admin"), Some("/billing")][..])).prop_map(|(number, path)| Step::EditCanary(number, path)),
         1 => (0..12_usize).prop_map(Step::Spoil),
         4 => (1..5_usize, proptest::bool::weighted(0.2)).prop_map(|(steps, force)| Step::Rollback { steps, force }),
         1 => Just(Step::Release),
@@ -256,6 +261,13 @@ impl History {
                     objects.delete(&key),
                 ]
             }),
+            Step::EditCanary(number, path) => self.change(|objects| {
+                let edited = edited_canary(objects, *number, *path);
+                edited
+                    .iter()
+                    .map(|route| objects.write(route, None))
+                    .collect()
+            }),
             Step::Spoil(number) => {
                 let key = self
                     .objects
@@ -350,6 +362,29 @@ impl History {
             .as_ref()
             .map_or_else(Unread::default, |_| Unread::any())
     }
+}
+
+fn edited_canary(objects: &Objects, number: usize, path: Option<&'static str>) -> Option<Manifest> {
+    let mut routes = (number..number + ROUTES.len()).filter_map(|number| {
+        match objects.manifest(&objects.choose(number, |kind| kind == Kind::HttpRoute)?)? {
+            Manifest::Route(route) => Some(route),
+            _ => None,
+        }
+    });
+    let is_canary = |rule: &Rule| matches!(rule.extra, Extra::Canary { .. });
+    let mut route = routes
+        .find(|route| route.rules.iter().any(is_canary))?
+        .clone();
+    if let Some(path) = path {
+        route.rules[0].path = path;
+    } else {
+        for rule in &mut route.rules {
+            if let Extra::Canary { is_promoted } = &mut rule.extra {
+                *is_promoted = !*is_promoted;
+            }
+        }
+    }
+    Some(Manifest::Route(route))
 }
 
 fn is_generated(kind: Kind) -> bool {

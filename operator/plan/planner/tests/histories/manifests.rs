@@ -89,6 +89,10 @@ pub(crate) enum Extra {
     /// A second match with an expression that only nginx accepts.
     BadExpression,
     UnsupportedField,
+    /// The Service `v2` is a second backend. One of the two has the weight 0.
+    Canary {
+        is_promoted: bool,
+    },
 }
 
 #[derive(Debug, Clone)]
@@ -391,6 +395,12 @@ impl Rule {
                 rule["matches"] = json!([{"path": path}, {"path": {"type": "RegularExpression", "value": value}}]);
             }
             Extra::UnsupportedField if !is_corrected => rule["retry"] = json!({"backoff": "1h"}),
+            Extra::Canary { is_promoted } => {
+                let mut stable = rule["backendRefs"][0].take();
+                stable["weight"] = json!(u8::from(!is_promoted));
+                let canary = json!({"name": "v2", "port": 80, "weight": u8::from(is_promoted)});
+                rule["backendRefs"] = json!([stable, canary]);
+            }
             Extra::UnsupportedField | Extra::None => {}
         }
         rule
@@ -542,6 +552,8 @@ fn any_route() -> impl Strategy<Value = Route> {
         RouteFilter,
         BadExpression,
         UnsupportedField,
+        Canary { is_promoted: false },
+        Canary { is_promoted: false },
     ][..];
     let rule = (
         select(paths),

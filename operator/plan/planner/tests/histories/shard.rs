@@ -154,8 +154,10 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
         Outcome::NoRoute { listener } => (listener, None),
         Outcome::Matched(found) => (found.listener, Some(&**found.rule)),
     };
-    let backend =
-        rule.and_then(|rule| Some(rule.backends.first()?.target.as_ref()?.name.to_string()));
+    let backend = rule.and_then(|rule| {
+        let weighted = rule.backends.iter().find(|backend| backend.weight > 0)?;
+        Some(weighted.target.as_ref()?.name.to_string())
+    });
     // The table does not compile the filters of listeners. The generated ones have at most one.
     match listener.spec.filters.first() {
         Some(Filter::Fail(_)) => return Answer::Failed,

@@ -7,13 +7,13 @@ use api::rollout::can_be_held;
 use api::{Kind, ObjectKey};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
-use operator_objects::spec::Event;
+use operator_objects::spec::{Event, Meta};
 use operator_objects::version::Version;
 
 use super::Leader;
 use crate::batch_members::may_be_member;
 use crate::batches;
-use crate::committed::{Spec, committed_spec};
+use crate::committed::Spec;
 use crate::context::Context;
 use crate::holds::{Held, Hold};
 use crate::last_good::Kept;
@@ -36,8 +36,22 @@ impl Leader {
             BTreeSet::new(),
             BTreeSet::new(),
         );
+        let mut shifted = Vec::new();
         for event in events {
-            let (key, context) = (event.key(), Context::new(committed, store, self.clock));
+            let key = event.key();
+            if let Event::Apply(object) = &event
+                && self.holds.contains(&key)
+            {
+                let meta = object.meta();
+                shifted.extend(
+                    self.pass_weights(store, &key, &meta.stored.0)
+                        .map(|switch| Switch {
+                            author: author(meta),
+                            ..switch
+                        }),
+                );
+            }
+            let context = Context::new(committed, store, self.clock);
             self.note_event(context, &key, &event);
             let is_withheld = match &event {
                 Event::Apply(object) => {
@@ -47,8 +61,9 @@ impl Leader {
                     let is_recreated = meta.stored.0.is_some()
                         && deleted.remove(&key)
                         && !self.holds.contains(&key);
-                    let author = meta.changed_by.as_ref().map(|by| by.manager.clone());
-                    !is_recreated && self.update_hold(context, &key, meta.stored.0.clone(), author)
+
+                    !is_recreated
+                        && self.update_hold(context, &key, meta.stored.0.clone(), author(meta))
                 }
                 Event::Delete(_) => {
                     deleted.insert(key.clone());
@@ -61,7 +76,7 @@ impl Leader {
                 store.set_read(&key);
                 if store.model().index.rejected(&key).is_some() {
                     self.stages.interrupt_for(&key);
-                    admitted.extend(Switch::to(&key, committed_spec(committed, &key)).event());
+                    admitted.extend(Switch::to(&key, store.spec_to_commit(&key)).event());
                 }
             } else {
                 admitted.push(event);
@@ -76,7 +91,7 @@ impl Leader {
         store.apply(admitted);
         let translated = self.translate(store, Scope::ChangedUpToLimit);
         let mut update =
-            self.review_into_update(store, committed, Occasion::Events, translated, &[]);
+            self.review_into_update(store, committed, Occasion::Events, translated, &shifted);
         if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
             follow_up = FollowUp::Reconcile;
         }
@@ -171,6 +186,10 @@ impl Leader {
             .is_none_or(|trial| trial.may_have_canary(self.review.footprints(), key))
             .then_some(Hold::Queued)
     }
+}
+
+fn author(meta: &Meta) -> Option<String> {
+    meta.changed_by.as_ref().map(|by| by.manager.clone())
 }
 
 /// The work that events cause for the committed entries of unreadable objects.

@@ -204,6 +204,13 @@ impl<'a> HoldReport<'a> {
         Some(reason(&hold))
     }
 
+    /// Whether a new version of a held object changes only weights, which take effect at once.
+    pub fn passes_weights(self, key: &ObjectKey, new: &Version) -> bool {
+        self.leader
+            .served_with_weights_of(self.store, key, new)
+            .is_some()
+    }
+
     /// Whether a pin from a backup still applies, and this history lacks it.
     pub fn lacks_pin(self, key: &ObjectKey, pin: &Pin) -> bool {
         let holds = &self.leader.holds;

@@ -7,6 +7,7 @@ use api_snapshot::{ChangeNote, Delta, FactKey, RoutingSnapshot};
 use operator_scaling::ShardReports;
 
 use super::Leader;
+use crate::committed::committed_spec;
 use crate::context::Context;
 use crate::holds::Hold;
 use crate::review::Occasion;
@@ -127,7 +128,7 @@ impl Leader {
         // stays the committed one. So a new leader finds the object held.
         for Switch { key, .. } in switches {
             if self.holds.has(key, &Hold::Trial) {
-                store.keep_committed_spec(committed, key);
+                store.set_spec_to_commit(key, committed_spec(committed, key));
             }
         }
         self.review_into_update(store, committed, occasion, translated, switches)

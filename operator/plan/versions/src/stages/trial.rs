@@ -12,7 +12,7 @@ use api_snapshot::{Origin, SetHash};
 use operator_objects::spec::Route;
 use operator_slo::stage::Changed;
 
-use crate::committed::{Spec, committed_spec};
+use crate::committed::Spec;
 use crate::context::Context;
 use crate::footprint::Footprints;
 use crate::holds::{Hold, Holds, Interrupted, RouteRequests};
@@ -200,7 +200,7 @@ impl Trial {
                 holds.queues_mut().set_interrupted(key, evidence);
             }
             if holds.contains(key) {
-                switches.push(Switch::to(key, committed_spec(context.committed, key)));
+                switches.push(Switch::to(key, context.store.spec_to_commit(key)));
             }
             if release_message.is_some() {
                 holds.set_end_message(key, release_message.clone());

@@ -1,0 +1,68 @@
+//! Serves new weights at once, although another edit of their object is held. Otherwise, the abort
+//! of a canary release would wait for that edit.
+
+use api::ObjectKey;
+use api::rollout::BATCH_ANNOTATION;
+use api_snapshot::hold::Pin;
+use operator_objects::version::Version;
+
+use super::Leader;
+use crate::batches;
+use crate::committed::Spec;
+use crate::holds::Hold;
+use crate::store::{Store, Switch};
+
+impl Leader {
+    /// Gives the served version the weights that a new live version changes, and returns it.
+    pub(super) fn pass_weights(
+        &mut self,
+        store: &mut Store,
+        key: &ObjectKey,
+        live: &Spec,
+    ) -> Option<Switch> {
+        let old = self.holds.all().get(key)?.version();
+        let new = Version::of(live.as_deref());
+        let shifted = self.served_with_weights_of(store, key, &new)?;
+        let served = Version::of(store.spec_to_commit(key).as_deref());
+        // If all new weights are served, the held edit is the same as before: it keeps its place in
+        // its stage, and gets no second stage after a failure.
+        if old.with_changed_weights(&served, &shifted).is_like(&new)
+            && let Some(mut held) = self.holds.remove(key)
+        {
+            if let Hold::Pinned(Pin::Reverted { digest, .. }) = &mut held.hold {
+                *digest = new.digest();
+            }
+            self.holds.hold(key, live.clone(), held.author, held.hold);
+        }
+        let switch = Switch::to(key, shifted.encode());
+        if self.stages.trial_of(key).is_some() {
+            // The end of the trial gives this spec to the index.
+            self.stages.interrupt_for(key);
+            store.set_spec_to_commit(key, switch.spec.clone());
+        } else {
+            store.switch(std::slice::from_ref(&switch));
+        }
+        Some(switch)
+    }
+
+    /// Returns the served version of a held object with other weights, if `new` changes only these.
+    pub(super) fn served_with_weights_of(
+        &self,
+        store: &Store,
+        key: &ObjectKey,
+        new: &Version,
+    ) -> Option<Version> {
+        let held = self.holds.all().get(key)?;
+        let (old, served) = (
+            held.version(),
+            Version::of(store.spec_to_commit(key).as_deref()),
+        );
+        // A Rollback can be meant to undo weights, and a batch to change them with other objects.
+        let belong_to_hold = held.hold.rollback(key).is_some()
+            || old.annotation(BATCH_ANNOTATION) != new.annotation(BATCH_ANNOTATION)
+            || batches::new_id(new, &served).is_some() && !served.has_weights_of(&old);
+        (!belong_to_hold && new.differs_only_in_weights(&old))
+            .then(|| served.with_changed_weights(&old, new))
+            .filter(|shifted| !shifted.is_like(&served))
+    }
+}
