@@ -13,6 +13,8 @@ pub struct Unread {
     pub kinds: BTreeSet<(Kind, Option<String>)>,
     /// Single objects.
     pub objects: BTreeSet<ObjectKey>,
+    /// Objects that the source has read, and whose file can no longer be parsed. `any` is true then.
+    pub outdated: std::sync::Arc<BTreeSet<ObjectKey>>,
 }
 
 impl Unread {

@@ -28,6 +28,8 @@ const RECENT_SECONDS: i64 = 24 * 3600;
 pub struct Records<'a> {
     versions: &'a Versions,
     journal: &'a Journal,
+    /// The objects whose files can no longer be parsed.
+    outdated: &'a BTreeSet<ObjectKey>,
     /// The Ingresses that wait for unread objects. Finding them costs O(Ingresses) while any waits.
     waiting_ingresses: OnceCell<BTreeSet<&'a ObjectKey>>,
 }
@@ -61,10 +63,15 @@ pub struct RollbackRecord<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub(crate) fn new(versions: &'a Versions, journal: &'a Journal) -> Self {
+    pub(crate) fn new(
+        versions: &'a Versions,
+        journal: &'a Journal,
+        outdated: &'a BTreeSet<ObjectKey>,
+    ) -> Self {
         Self {
             versions,
             journal,
+            outdated,
             waiting_ingresses: OnceCell::new(),
         }
     }
@@ -97,7 +104,7 @@ impl<'a> Records<'a> {
         };
         let newest_generation = match (index.rejected(key), &newest) {
             (Some(rejected), _) => Some(rejected.generation),
-            (None, _) if index.stands_in(key) => None,
+            (None, _) if self.is_unread(key) => None,
             (None, Some(newest)) => Some(newest.generation()),
             (None, None) => in_index(),
         };
@@ -247,13 +254,20 @@ impl<'a> Records<'a> {
         pinned: Vec<&'a ObjectKey>,
     ) -> Option<RollbackRecord<'a>> {
         let (notice, is_expiring) = self.versions.holds().rollback_notice(key)?;
+        let ended_pin = self.versions.holds().ended_pin(key);
+        let has_no_effect =
+            notice.reason == Reason::Pinned && pinned.is_empty() && ended_pin.is_some();
         Some(RollbackRecord {
-            reason: notice.reason,
+            reason: if has_no_effect {
+                Reason::PinEnded
+            } else {
+                notice.reason
+            },
             message: with_count(&notice.message, pinned.len()).unwrap_or(notice.message),
             is_refused: notice.is_problem,
             is_expiring,
             pinned,
-            ended_pin: self.versions.holds().ended_pin(key),
+            ended_pin,
         })
     }
 }

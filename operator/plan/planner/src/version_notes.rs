@@ -2,6 +2,7 @@
 
 use api::Timestamp;
 use api_snapshot::RoutingSnapshot;
+use operator_objects::Unread;
 
 use crate::plan::Plan;
 use crate::planner::Planner;
@@ -10,7 +11,12 @@ use crate::records::{Records, Room};
 impl Planner {
     /// Returns the version records. Only a leader has those of holds.
     pub fn records(&self) -> Records<'_> {
-        Records::new(&self.versions, &self.journal)
+        Records::new(&self.versions, &self.journal, &self.outdated)
+    }
+
+    /// Takes over the objects whose files can no longer be parsed. Only their records change.
+    pub fn set_outdated(&mut self, unread: &Unread) {
+        self.outdated.clone_from(&unread.outdated);
     }
 
     /// Updates the times of the version records, and plans the notes that are not stored yet. Call

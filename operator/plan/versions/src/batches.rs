@@ -130,7 +130,7 @@ impl Batches {
                     mistakes::new_in(context, holds, live.keys().copied()).pop_first()
             {
                 problem = Some(format!(
-                    "{mistake}. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
+                    "{mistake}. No shard serves this version. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
                 ));
                 retry_at = Some(now + (now.saturating_sub(changed_at) / 4).min(RETRY_MAX));
             }

@@ -49,6 +49,8 @@ pub(crate) struct Folder {
     duplicates: BTreeMap<ObjectKey, BTreeSet<Arc<Path>>>,
     /// Problems of those files that have any: a batch contains all problems, but must not cost O(files).
     problems: BTreeMap<Arc<Path>, Vec<Problem>>,
+    /// The `outdated` objects of all files.
+    outdated: Arc<BTreeSet<ObjectKey>>,
     pub(crate) records: Records,
     decoding: Option<Decoding>,
     /// Only for `shardway up`.
@@ -61,6 +63,8 @@ struct File {
     is_incomplete: bool,
     /// Objects that this file defines.
     objects: BTreeSet<Arc<ObjectKey>>,
+    /// Those of them that the last reading did not find, and that stay because of a problem.
+    outdated: Vec<Arc<ObjectKey>>,
     /// Problems of these objects.
     object_problems: BTreeMap<Arc<ObjectKey>, (Problem, FieldPath)>,
     /// Problems of the other documents.
@@ -180,6 +184,7 @@ impl Folder {
                 Content::Unreadable(problem) => {
                     let file = self.files.entry(path).or_default();
                     file.is_incomplete = true;
+                    file.outdated = file.objects.iter().cloned().collect();
                     file.problems = vec![problem];
                 }
                 Content::Deleted => self.remove(&path, &mut update),
@@ -216,14 +221,26 @@ impl Folder {
         }
         batch.problems = self.problems();
         batch.unread.any = self.has_unparsed_file();
+        batch.unread.outdated = Arc::clone(&self.outdated);
         batch
     }
 
     /// Assigns released objects to other files, and updates the problems of the files.
     fn finish(&mut self, update: &mut Update<'_>) {
         self.reassign(update);
+        let mut changes_problems = false;
         for path in &update.touched {
+            changes_problems |= self.problems.contains_key(path);
             self.collect_problems(path);
+            changes_problems |= self.problems.contains_key(path);
+        }
+        // The edit of an intact file must not cost O(objects of a broken one).
+        if changes_problems {
+            let files = self.problems.keys().filter_map(|path| self.files.get(path));
+            let outdated = files
+                .flat_map(|file| &file.outdated)
+                .filter(|key| is_used(key));
+            self.outdated = Arc::new(outdated.map(|key| ObjectKey::clone(key)).collect());
         }
     }
 

@@ -33,6 +33,7 @@ impl<'a> Records<'a> {
             .map(|rejected| &rejected.key)
             .chain(index.policies_with_former_targets())
             .chain(index.unread_objects())
+            .chain(self.outdated)
             .map(Cow::Borrowed)
             .chain(fallbacks.map(Cow::Owned))
     }
@@ -50,11 +51,11 @@ impl<'a> Records<'a> {
             Cause::KeptRules => self.keeps_rules(committed, key),
             Cause::LastCertificate => {
                 Kind::of(key) == Some(Kind::Secret)
-                    && (is_rejected() || index.is_unread(key))
+                    && (is_rejected() || index.is_unread(key) || self.outdated.contains(key))
                     && has_certificate(committed, key)
             }
             Cause::LastValid => is_rejected() && self.has_valid_version(key),
-            Cause::Unread => index.stands_in(key) && self.has_valid_version(key),
+            Cause::Unread => self.is_unread(key) && self.has_valid_version(key),
             Cause::Fallback => self.route_with_fallback(key).is_some(),
             Cause::PreviousTargets => self.previous_targets(key).next().is_some(),
         }
@@ -65,6 +66,9 @@ impl<'a> Records<'a> {
         let index = self.versions.index();
         let unusable = || match index.rejected(key) {
             Some(rejected) => rejected.message(),
+            None if self.outdated.contains(key) => {
+                "its file cannot be read; see `shardway status`".into()
+            }
             None if index.stands_in(key) || index.is_unread(key) => {
                 "the operator has not read it since it started; see `shardway status`".into()
             }
@@ -94,6 +98,11 @@ impl<'a> Records<'a> {
             is_problem: true,
             rollback: None,
         })
+    }
+
+    /// Whether the newest version of an object is not known.
+    pub(super) fn is_unread(&self, key: &ObjectKey) -> bool {
+        self.versions.index().stands_in(key) || self.outdated.contains(key)
     }
 
     fn keeps_rules(&self, committed: &RoutingSnapshot, key: &ObjectKey) -> bool {

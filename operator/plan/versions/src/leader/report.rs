@@ -84,7 +84,7 @@ impl<'a> HoldReport<'a> {
             }
             Hold::Queued if let Some(mistake) = holds.queues().mistake(key) => (
                 format!(
-                    "its stage waits: {mistake}. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
+                    "its stage waits: {mistake}. No shard serves this version. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
                 ),
                 true,
             ),

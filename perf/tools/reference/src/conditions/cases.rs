@@ -594,6 +594,8 @@ pub(super) fn cases(reason: Reason) -> Vec<Case> {
                 "Shards serve the live version of an object again, because its earlier version \
                  would lack a restriction, or would fail requests.")
                 .fix("Correct the object that the message names, and delete the Rollback."),
+            yes(types::ACCEPTED, "Rollback",
+                "Its last pin has ended, so it has no effect."),
         ],
         Reason::Pinned => vec![
             no(types::PROPAGATED, "route, Ingress, TrafficPolicy, BackendPolicy",

@@ -109,7 +109,10 @@ fn the_end_of_a_pin_stays_in_the_record_until_the_object_changes() {
         leader.0.planner.records(),
         Kind::Rollback.object("team", "undo"),
     );
-    let message = records.rollback(&undo).unwrap().message;
+    let crate::RollbackRecord {
+        reason, message, ..
+    } = records.rollback(&undo).unwrap();
+    assert_eq!(reason, api::condition::Reason::PinEnded);
     assert!(message.ends_with(": 0 (at first 1)"), "{message}");
     assert_eq!(records.recently_ended(Timestamp(300)), [&shop_key()]);
     assert!(records.recently_ended(Timestamp(100_000)).is_empty());
@@ -254,6 +257,19 @@ fn an_unread_route_has_its_stored_version_in_a_folder_and_its_rules_in_a_cluster
         let summary = format!("generation 1 is served. {}: ", cause.as_str());
         world.assert_record(&shop_key(), cause, &summary);
     }
+}
+
+#[test]
+fn a_route_whose_file_breaks_has_a_record_without_a_restart() {
+    let Leader(mut world, ..) = Leader::at_level(5, &[]);
+    world.planner.set_outdated(&Unread {
+        outdated: std::sync::Arc::new([shop_key()].into()),
+        ..Unread::any()
+    });
+    let summary = "generation 5 is served. Unread: its file cannot be read";
+    world.assert_record(&shop_key(), Cause::Unread, summary);
+    world.planner.set_outdated(&Unread::default());
+    assert_eq!(world.record(&shop_key()), None);
 }
 
 #[test]
