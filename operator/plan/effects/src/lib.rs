@@ -32,6 +32,7 @@ mod settings;
 mod shadowed;
 mod side;
 mod values;
+mod violation;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +57,7 @@ pub use self::settings::Settings;
 pub use self::shadowed::{Shadowed, shadowed_matches};
 pub use self::side::{Action, Outcome};
 use self::side::{Interner, Side};
+pub use self::violation::Violation;
 
 /// The entries of one Gateway.
 pub type Entries = BTreeMap<GatewayEntryKey, GatewayEntry>;

@@ -30,6 +30,7 @@ use std::time::Duration;
 use api::{ObjectKey, RouteKey};
 use api_snapshot::hold::Pin;
 use api_snapshot::{ChangeNote, Delta, FactKey, Level, RoutingSnapshot};
+use operator_effects::Violation;
 
 pub use self::report::{HoldReport, Notice};
 pub use self::steps::REVERTED;
@@ -37,7 +38,7 @@ use crate::batches::Batches;
 use crate::committed::committed_spec;
 use crate::context::{Clock, Context};
 use crate::holds::{Hold, Holds};
-use crate::review::{Comparer, Occasion, Review, Violation};
+use crate::review::{Comparer, Occasion, Review};
 use crate::rollbacks::Rollbacks;
 use crate::stages::Stages;
 use crate::store::{Scope, Store, Switch, Translated, fallbacks};

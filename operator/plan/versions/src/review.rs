@@ -22,11 +22,10 @@ mod restrictions;
 mod revivals;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use api::{GatewayKey, Kind, ObjectKey};
 use api_snapshot::hold::Pin;
-use operator_effects::{Areas, Comparison, ReplacedEntries};
+use operator_effects::{Areas, Comparison, ReplacedEntries, Violation};
 use operator_translate::status::gateway_object;
 
 pub(crate) use self::accepted::Accepted;
@@ -46,17 +45,6 @@ pub(crate) enum Occasion {
     Stage,
     /// All objects are compared with the committed state, so the changes do not list the rules.
     Reconciliation,
-}
-
-/// Why an earlier version must not be served any longer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Violation {
-    /// A request would lose the restriction with this name.
-    LostRestriction(String),
-    /// The comparison cannot rule out such a loss.
-    NotCompared,
-    /// The mixture would not serve a request as the committed and the live objects do.
-    Interruption,
 }
 
 /// The objects whose earlier versions must end, each with the cause.
@@ -276,20 +264,6 @@ fn convert_accepted_losses(
                 *accepted = losses.converted(key, std::mem::take(accepted));
             }
             holds.replace_pin(key, pin);
-        }
-    }
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::LostRestriction(name) => write!(f, "requests would lose a restriction ({name})"),
-            Self::NotCompared => {
-                f.write_str("requests could lose a restriction that cannot be compared")
-            }
-            Self::Interruption => {
-                f.write_str("requests would lose their route, backend or settings")
-            }
         }
     }
 }

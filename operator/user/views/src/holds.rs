@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{ObjectKey, RouteKey};
+use api::ObjectKey;
 use api_admin::version::{Cause, VersionCause};
 use api_snapshot::hold::Pin;
 use api_snapshot::{Fact, FactKey};
-use operator_effects::{Difference, Interruption, State, Subject};
+use operator_effects::{Difference, Interruption, State, Subject, Violation};
 use operator_objects::spec::Event;
 use operator_objects::version::Version;
 use operator_planner::committed_fact;
@@ -97,7 +97,7 @@ impl Holds {
         Self { now, next }
     }
 
-    fn note(&self, violation: Option<String>) -> Option<String> {
+    fn note(&self, violation: Option<Violation>) -> Option<String> {
         if let (Some(wait), Some(violation)) = (&self.next, violation) {
             let event = match wait {
                 Wait::Pin { rollback, .. } => format!("ends the pin of Rollback {rollback}"),
@@ -131,7 +131,7 @@ impl Holds {
 fn violations(
     translated: Translated,
     waiting: &BTreeMap<&ObjectKey, &Wait>,
-) -> BTreeMap<ObjectKey, String> {
+) -> BTreeMap<ObjectKey, Violation> {
     let Translated {
         mut scratch,
         events,
@@ -162,17 +162,18 @@ fn violations(
     }
     .compare();
 
+    let held: BTreeSet<_> = waiting.keys().copied().cloned().collect();
     let mut found = BTreeMap::new();
     for difference in &comparison.differences {
-        for (key, violation) in violations_of(difference, waiting) {
+        for (key, violation) in violations_of(difference, waiting, &held) {
             found.entry(key).or_insert(violation);
         }
     }
     if comparison.unknown.iter().any(|part| part.can_hide_loss) {
         for key in waiting.keys() {
-            found.entry((*key).clone()).or_insert_with(|| {
-                "requests could lose a restriction that cannot be compared".into()
-            });
+            found
+                .entry((*key).clone())
+                .or_insert(Violation::NotCompared);
         }
     }
     found
@@ -181,35 +182,22 @@ fn violations(
 fn violations_of(
     difference: &Difference,
     waiting: &BTreeMap<&ObjectKey, &Wait>,
-) -> Vec<(ObjectKey, String)> {
+    held: &BTreeSet<ObjectKey>,
+) -> Vec<(ObjectKey, Violation)> {
     let (live, mixture) = (&difference.before, &difference.after);
     let routes = live.route().into_iter().chain(mixture.route());
     let routes: Vec<_> = routes.map(|route| route.object().source()).collect();
-    // The restriction belongs to a backend that gets these requests only with the whole batch.
-    let has_other_backend = live.rule != mixture.rule
-        && live.backends().next().is_some()
-        && mixture
-            .backends()
-            .all(|backend| live.backends().all(|other| other != backend));
     let mut found = Vec::new();
     for loss in &difference.losses {
-        let source = loss.guard.source.source();
-        let mut likely = std::iter::once(&source).chain(&routes);
-        let suspects: Vec<&ObjectKey> = match likely.find(|key| waiting.contains_key(key)) {
-            Some(key) => vec![key],
-            None => {
-                let all = waiting.keys().copied();
-                all.filter(|key| RouteKey::of(key).is_none()).collect()
-            }
-        };
+        let suspects = difference.suspects(loss, held, |_| Vec::new());
         let ends = |key: &&ObjectKey| match waiting[*key] {
             Wait::Pin { accepted, .. } => {
                 !loss.is_among(&accepted.iter().copied().collect::<BTreeSet<_>>())
             }
-            Wait::Batch => !has_other_backend,
+            Wait::Batch => !difference.guards_other_backends(),
             Wait::Reverted | Wait::ExceptWeights | Wait::Stage => true,
         };
-        let violation = format!("requests would lose a restriction ({})", loss.guard.name());
+        let violation = Violation::LostRestriction(loss.guard.name());
         let ended = suspects.into_iter().filter(ends);
         found.extend(ended.map(|key| (key.clone(), violation.clone())));
     }
@@ -222,9 +210,9 @@ fn violations_of(
             }
             None => false,
         };
-        let violation = "requests would lose their route, backend or settings";
+
         let ended = routes.iter().find(ends);
-        found.extend(ended.map(|key| (key.clone(), violation.to_owned())));
+        found.extend(ended.map(|key| (key.clone(), Violation::Interruption)));
     }
     found
 }

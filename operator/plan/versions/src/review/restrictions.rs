@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use api::{Kind, ObjectKey, RouteKey};
-use operator_effects::{Comparison, Difference, Loss};
+use api::{Kind, ObjectKey};
+use operator_effects::{Comparison, Difference, Loss, Violation};
 
 use super::accepted::{self, UNKNOWN_LOSS};
-use super::{Comparer, Violation, Violations};
+use super::{Comparer, Violations};
 use crate::holds::Hold;
 
 impl Comparer<'_> {
@@ -19,6 +19,11 @@ impl Comparer<'_> {
     ) -> Violations {
         let accepted = accepted::by_pins(self.holds, group);
         let mut culprits = Violations::new();
+        let mut blame = |keys: Vec<&ObjectKey>, violation: Violation| {
+            for key in keys {
+                culprits.entry(key.clone()).or_insert(violation.clone());
+            }
+        };
         for difference in &comparison.differences {
             for loss in difference
                 .losses
@@ -26,94 +31,37 @@ impl Comparer<'_> {
                 .filter(|loss| !loss.is_among(&accepted))
             {
                 let suspects = self.suspects(group, difference, loss);
-                // The restriction belongs to a backend that gets these requests only with the whole
-                // batch.
-                let live: Vec<_> = difference.before.backends().collect();
-                let has_other_backend = !live.is_empty()
-                    && difference
-                        .after
-                        .backends()
-                        .all(|backend| !live.contains(&backend));
-                let can_wait = |key: &ObjectKey| {
-                    self.holds.has(key, &Hold::Batch)
-                        && has_other_backend
-                        && difference.before.rule != difference.after.rule
-                };
-                if !suspects.iter().all(can_wait) {
-                    for key in suspects {
-                        culprits
-                            .entry(key)
-                            .or_insert_with(|| Violation::LostRestriction(loss.guard.name()));
-                    }
+                let is_batch = suspects.iter().all(|key| self.holds.has(key, &Hold::Batch));
+                if !(is_batch && difference.guards_other_backends()) {
+                    blame(suspects, Violation::LostRestriction(loss.guard.name()));
                 }
             }
         }
-        for unknown in comparison
-            .unknown
-            .iter()
-            .filter(|unknown| unknown.can_hide_loss && !accepted.contains(&UNKNOWN_LOSS))
-        {
-            let near = self.footprints.near(&unknown.gateway);
-            let near: BTreeSet<_> = near
-                .map(|(key, _)| key)
-                .filter(|key| group.contains(key))
-                .cloned()
-                .collect();
-            for key in if near.is_empty() { group.clone() } else { near } {
-                culprits.entry(key).or_insert(Violation::NotCompared);
+        for unknown in &comparison.unknown {
+            if unknown.can_hide_loss && !accepted.contains(&UNKNOWN_LOSS) {
+                let near = self.footprints.near(&unknown.gateway);
+                let near: Vec<_> = near.filter_map(|(key, _)| group.get(key)).collect();
+                let suspects = if near.is_empty() {
+                    group.iter().collect()
+                } else {
+                    near
+                };
+                blame(suspects, Violation::NotCompared);
             }
         }
         culprits
     }
 
-    /// The object that most probably causes a loss, or all that can.
-    pub(super) fn suspects(
+    pub(super) fn suspects<'g>(
         &self,
-        group: &BTreeSet<ObjectKey>,
+        group: &'g BTreeSet<ObjectKey>,
         difference: &Difference,
         loss: &Loss,
-    ) -> Vec<ObjectKey> {
-        let guarded = loss.guarded.as_ref().map(|(route, _)| route.source());
-        let exposing = difference
-            .after
-            .route()
-            .map(|route| route.object().source());
-        let filters = guarded
-            .iter()
-            .chain(&exposing)
-            .filter_map(|route| self.footprints.get(route));
-        let filters = filters
-            .flat_map(|footprint| footprint.of_kind(Kind::RouteFilter))
-            .cloned();
-        let mut likely = vec![
-            Some(loss.guard.source.source()),
-            guarded.clone(),
-            exposing.clone(),
-        ];
-        // If another rule gets the request, the routes are more likely than the restriction's
-        // source.
-        if difference.before.rule != difference.after.rule {
-            likely.rotate_left(1);
-        }
-        if let Some(first) = likely
-            .into_iter()
-            .flatten()
-            .chain(filters)
-            .find(|key| group.contains(key))
-        {
-            return vec![first];
-        }
-        // A RouteFilter, a BackendPolicy, a policy with an exemption, or another Ingress of the
-        // host.
-        let others: Vec<_> = group
-            .iter()
-            .filter(|key| RouteKey::of(key).is_none())
-            .cloned()
-            .collect();
-        if others.is_empty() {
-            group.iter().cloned().collect()
-        } else {
-            others
-        }
+    ) -> Vec<&'g ObjectKey> {
+        difference.suspects(loss, group, |route| {
+            let footprint = self.footprints.get(route).into_iter();
+            let filters = footprint.flat_map(|footprint| footprint.of_kind(Kind::RouteFilter));
+            filters.cloned().collect()
+        })
     }
 }
