@@ -17,8 +17,8 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 pub struct Changes {
     /// Gateways with changed entries.
     pub gateways: BTreeMap<GatewayKey, GatewayChange>,
-    /// Those of `gateways` whose operations lack the removal of their earlier entries, because a
-    /// large change has removed them and added them again.
+    /// Those of `gateways` whose operations lack the removal of their earlier entries, because an
+    /// update has removed them and a later one has added them again.
     pub recreated: Vec<GatewayKey>,
     /// Changed backends; `None` if no entry refers to the backend any more.
     pub backends: BTreeMap<BackendKey, Option<Backend>>,
@@ -52,13 +52,13 @@ pub struct GatewayChange {
 }
 
 impl Changes {
-    /// Adds the changes of the next update. Returns the Gateways that this one has removed, and the next one has added again: their
-    /// operations lack the removal of the earlier entries.
-    pub fn append(&mut self, mut later: Self) -> Vec<GatewayKey> {
-        let mut recreated = later.recreated;
+    /// Adds the changes of the next update.
+    pub fn append(&mut self, mut later: Self) {
+        self.recreated.append(&mut later.recreated);
         for (gateway, change) in later.gateways {
             let earlier = self.gateways.remove(&gateway).unwrap_or_default();
-            recreated.extend((earlier.removed && !change.removed).then(|| gateway.clone()));
+            self.recreated
+                .extend((earlier.removed && !change.removed).then(|| gateway.clone()));
             let ops = BTreeMap::from_iter(
                 earlier
                     .ops
@@ -85,7 +85,6 @@ impl Changes {
         self.statuses.append(&mut later.statuses);
         self.translated_gateways
             .append(&mut later.translated_gateways);
-        recreated
     }
 
     /// Whether nothing has changed.

@@ -169,7 +169,7 @@ impl Planner {
         let plan = match unread {
             Some(unread) => self.plan_all(committed, unread, &mut update),
             None => {
-                let mut plan = self.plan(committed, &update.changes, &update.recreated);
+                let mut plan = self.plan(committed, &update.changes);
                 self.put_tenants(committed, &mut plan);
                 plan
             }
@@ -193,17 +193,12 @@ impl Planner {
         Change {
             plan,
             statuses: update.changes.statuses,
-            gateways: update.gateways,
+            gateways: update.changes.translated_gateways,
             outcome: update.outcome,
         }
     }
 
-    fn plan(
-        &mut self,
-        committed: &RoutingSnapshot,
-        changes: &Changes,
-        recreated: &[GatewayKey],
-    ) -> Plan {
+    fn plan(&mut self, committed: &RoutingSnapshot, changes: &Changes) -> Plan {
         let mut plan = Plan::default();
         // Removed Gateways first: others may get their addresses and ports.
         for (gateway, _) in changes.gateways.iter().filter(|(_, c)| c.removed) {
@@ -230,7 +225,7 @@ impl Planner {
             let has_excluded = had_excluded || !self.excluded.of(gateway).is_empty();
             let needs_all = has_excluded
                 || changes_udp_ports
-                || recreated.contains(gateway)
+                || changes.recreated.contains(gateway)
                 || changes_listeners && self.versions.kept().has_kept_hostnames(gateway);
             if needs_all && !self.translation().is_withheld(gateway) {
                 self.put_all_entries(committed, gateway, &mut plan);

@@ -92,7 +92,7 @@ impl Planner {
             .extend(facts.filter(|key| !self.is_referenced(key, &kept)));
         // All objects, because a follower writes no statuses.
         update.changes.statuses.extend(self.objects_with_status());
-        update.gateways = gateways;
+        update.changes.translated_gateways = gateways;
         plan
     }
 

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::ObjectKey;
-use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, ROLLOUT_ANNOTATION, can_be_held};
+use api::rollout::{BATCH_ANNOTATION, BATCH_SIZE_ANNOTATION, can_be_held};
 use api_snapshot::hold::Pin;
 use operator_objects::version::Version;
 
 use crate::context::Context;
 use crate::holds::{BatchKey, Hold, Holds};
 use crate::mistakes;
-use crate::store::Switch;
+use crate::store::{Store, Switch};
 
 /// Time without a new member after which a batch is a problem.
 const OVERDUE_AFTER: Duration = Duration::from_secs(60);
@@ -70,9 +70,15 @@ impl Batches {
         );
     }
 
-    /// Why a batch waits, and whether it has waited too long. `None` while its members arrive.
-    pub(crate) fn problem(&self, batch: &BatchKey) -> Option<(&str, bool)> {
-        let open = self.open.get(batch)?;
+    /// Why the batch of an object waits, and whether it has waited too long. `None` while its members arrive.
+    pub(crate) fn problem(
+        &self,
+        store: &Store,
+        holds: &Holds,
+        key: &ObjectKey,
+    ) -> Option<(&str, bool)> {
+        let tenant = store.model().index.tenant_of(&key.namespace);
+        let open = self.open.get(&(tenant, holds.batches().id(key)?.clone()))?;
         Some((open.problem.as_deref()?, open.is_overdue))
     }
 
@@ -129,9 +135,7 @@ impl Batches {
                 && let Some((_, mistake)) =
                     mistakes::new_in(context, holds, live.keys().copied()).pop_first()
             {
-                problem = Some(format!(
-                    "{mistake}. No shard serves this version. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
-                ));
+                problem = Some(mistakes::with_fix(&mistake));
                 retry_at = Some(now + (now.saturating_sub(changed_at) / 4).min(RETRY_MAX));
             }
             if problem.is_some() {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use api::{ObjectKey, TenantId, Timestamp};
+use api::{Kind, ObjectKey, TenantId, Timestamp};
 use api_snapshot::{Epoch, Level, RoutingSnapshot, encode};
-use operator_index::Index;
+use operator_index::{Index, ServiceKey};
 use operator_objects::version::Version;
 use operator_translate::Translation;
 
@@ -59,12 +59,28 @@ impl<'a> Context<'a> {
         old.is_like(new) && (old.labels() == new.labels() || !self.index.has_selectors_for(key))
     }
 
+    /// The Services of its own namespace that a version needs, and that do not exist. Without a
+    /// grant, a tenant must not learn which Services another namespace has.
+    pub(crate) fn missing_services(
+        &self,
+        key: &ObjectKey,
+        version: &Version,
+    ) -> impl Iterator<Item = ObjectKey> {
+        let needed = version.dependencies(&key.namespace).into_iter();
+        needed.filter(|service| {
+            let own = ServiceKey::new(&key.namespace, &service.name);
+            Kind::of(service) == Some(Kind::Service)
+                && service.namespace == key.namespace
+                && self.index.service(&own).is_none()
+        })
+    }
+
     pub(crate) fn needs_stage(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
-        let can_be_tried = match api::Kind::of(key) {
+        let can_be_tried = match Kind::of(key) {
             // Its settings are facts, which all shards get at once.
-            Some(api::Kind::BackendPolicy) => false,
+            Some(Kind::BackendPolicy) => false,
             // A new one has no effect before a route names it.
-            Some(api::Kind::RouteFilter) => served.exists(),
+            Some(Kind::RouteFilter) => served.exists(),
             _ => true,
         };
         // Tools such as Argo Rollouts shift weights, and judge each step themselves.

@@ -41,7 +41,7 @@ use crate::holds::{Hold, Holds};
 use crate::review::{Comparer, Occasion, Review};
 use crate::rollbacks::Rollbacks;
 use crate::stages::Stages;
-use crate::store::{Scope, Store, Switch, Translated, fallbacks};
+use crate::store::{Scope, Store, Switch, fallbacks};
 use crate::update::Update;
 
 /// Connects the parts that decide about held objects. Each part keeps its own state.
@@ -81,7 +81,7 @@ impl Leader {
 
     /// Translates, after removing the fallbacks that are newer than the served version of a held
     /// route.
-    pub(crate) fn translate(&self, store: &mut Store, scope: Scope) -> Translated {
+    pub(crate) fn translate(&self, store: &mut Store, scope: Scope) -> Update {
         if !self.holds.all().is_empty() {
             store.reset_fallbacks(|key| self.holds.contains(key), Vec::new());
         }
@@ -99,22 +99,22 @@ impl Leader {
     }
 
     /// Reviews a translation. `switches` has the versions that it serves without an event.
-    fn review_into_update(
+    fn review(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
         occasion: Occasion,
-        mut translated: Translated,
+        mut update: Update,
         switches: &[Switch],
     ) -> Update {
-        let released = self.end_unsafe_versions(store, committed, &mut translated, occasion);
-        store.kept().remove_replaced_rules(&mut translated.changes);
-        self.store_fallbacks(store, std::mem::take(&mut translated.fallbacks));
+        let released = self.end_unsafe_versions(store, committed, &mut update, occasion);
+        store.kept().remove_replaced_rules(&mut update.changes);
+        self.store_fallbacks(store, std::mem::take(&mut update.fallbacks));
         let changed = switches
             .iter()
             .chain(&released)
             .filter(|switch| store.specs().differs(committed, &switch.key));
-        let mut update = Update::from(translated);
+
         for Switch { key, spec, author } in changed {
             let mark = match (committed_spec(committed, key), spec) {
                 (None, _) => '+',
@@ -148,7 +148,7 @@ impl Leader {
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
-        translated: &mut Translated,
+        translated: &mut Update,
         occasion: Occasion,
     ) -> Vec<Switch> {
         let context = Context::new(committed, store, self.clock);

@@ -51,6 +51,6 @@ pub use last_good::{Kept, KeptFacts, pending_facts};
 pub use leader::{HoldReport, Notice, REVERTED};
 pub use rollbacks::{Selection, check_revision};
 pub use stages::ShardsOf;
-pub use store::{ChangedTenants, Environment, References};
-pub use update::{FollowUp, Input, Outcome, Update};
+pub use store::Environment;
+pub use update::{ChangedTenants, FollowUp, Input, Outcome, References, Update};
 pub use versions::Versions;

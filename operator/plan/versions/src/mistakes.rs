@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use api::condition::{Reason, types};
-use api::{Kind, ObjectKey, Problem};
-use operator_index::ServiceKey;
+use api::rollout::ROLLOUT_ANNOTATION;
+use api::{ObjectKey, Problem};
 use operator_neighbourhood::Drafts;
 use operator_objects::spec::ParentRef;
 use operator_objects::version::Version;
@@ -53,6 +53,13 @@ pub(crate) fn new_in<'a>(
     found.collect()
 }
 
+/// Completes the message about a mistake that holds its object.
+pub(crate) fn with_fix(mistake: &str) -> String {
+    format!(
+        "{mistake}. No shard serves this version. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
+    )
+}
+
 fn first_new(served: &Translation, tried: &Translation, key: &ObjectKey) -> Option<String> {
     let mut known = mistakes(served, key);
     let new = mistakes(tried, key).into_iter().find(|new| {
@@ -71,19 +78,9 @@ fn first_new(served: &Translation, tried: &Translation, key: &ObjectKey) -> Opti
 /// Reads the spec, because an Ingress has no condition that names a missing Service.
 fn missing_service(context: Context<'_>, key: &ObjectKey, live: &Version) -> Option<String> {
     let known = context.committed_version(key).dependencies(&key.namespace);
-    let missing = live
-        .dependencies(&key.namespace)
-        .into_iter()
-        .find(|service| {
-            // Without a grant, a tenant must not learn which Services another namespace has.
-            Kind::of(service) == Some(Kind::Service)
-                && service.namespace == key.namespace
-                && !known.contains(service)
-                && context
-                    .index
-                    .service(&ServiceKey::new(&service.namespace, &service.name))
-                    .is_none()
-        })?;
+    let missing = context
+        .missing_services(key, live)
+        .find(|service| !known.contains(service))?;
     Some(format!("{missing} does not exist"))
 }
 

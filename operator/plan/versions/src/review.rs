@@ -33,7 +33,7 @@ use crate::context::Context;
 use crate::footprint::{Footprint, Footprints};
 use crate::holds::{Hold, Holds};
 use crate::stages::Stages;
-use crate::store::Translated;
+use crate::update::Update;
 
 /// Why entries have changed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -114,7 +114,7 @@ impl Review {
         &mut self,
         context: Context<'_>,
         holds: &mut Holds,
-        translated: &Translated,
+        translated: &Update,
         occasion: Occasion,
     ) {
         if occasion == Occasion::Reconciliation {
@@ -135,7 +135,7 @@ impl Review {
         context: Context<'_>,
         holds: &mut Holds,
         stages: &Stages,
-        translated: &Translated,
+        translated: &Update,
         occasion: Occasion,
     ) -> Violations {
         let revived = self

@@ -23,8 +23,8 @@ use operator_translate::{ServedAs, Translation};
 pub use self::environment::Environment;
 use self::specs::Specs;
 pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
-pub use self::translating::{ChangedTenants, References};
-pub(crate) use self::translating::{Scope, Translated};
+
+pub(crate) use self::translating::Scope;
 use crate::committed::{Spec, decode_stored};
 use crate::last_good::{Kept, LastGood, Unreadable};
 

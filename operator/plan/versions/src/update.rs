@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api::{GatewayKey, ObjectKey, Revision, ShardId};
+use api::{GatewayKey, ObjectKey, Revision, RouteKey, ShardId};
 use api_snapshot::{ChangeNote, Delta, FactKey, GatewayEntryKey};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
@@ -10,7 +10,6 @@ use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
 use crate::stages::NewTrial;
-use crate::store::{ChangedTenants, References, Translated};
 
 /// Something that has happened to a leader. Inputs can come in any order: after objects have
 /// changed without an update, events only lead to [`FollowUp::Reconcile`], and no step is taken.
@@ -68,10 +67,8 @@ impl Input<'_> {
 pub struct Update {
     /// Entries, facts and statuses.
     pub changes: Changes,
-    /// Gateways whose changes are incomplete, because they were removed and created again.
-    pub recreated: Vec<GatewayKey>,
-    /// Gateways whose Service, address or references to Secrets and ConfigMaps may have changed.
-    pub gateways: BTreeSet<GatewayKey>,
+    /// Routes whose fallback may have changed.
+    pub(crate) fallbacks: BTreeSet<RouteKey>,
     /// The changed Tenants, and the namespaces that have got another one.
     pub tenants: ChangedTenants,
     /// Further facts that may have lost their last reference.
@@ -115,14 +112,40 @@ pub enum FollowUp {
     Reconcile,
 }
 
-impl From<Translated> for Update {
-    fn from(translated: Translated) -> Self {
-        Self {
-            changes: translated.changes,
-            recreated: translated.recreated,
-            gateways: translated.gateways,
-            tenants: translated.tenants,
-            ..Self::default()
-        }
+/// The changes that can affect the facts of tenants.
+#[derive(Debug, Default)]
+pub struct ChangedTenants {
+    /// The names of the changed Tenants.
+    pub names: BTreeSet<String>,
+    /// The namespaces that have got another tenant.
+    pub moved_namespaces: BTreeSet<String>,
+}
+
+/// The changes of the Secrets and ConfigMaps that the objects refer to.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub struct References {
+    /// Secrets that Gateways and ListenerSets have added.
+    pub added: BTreeSet<ObjectKey>,
+    /// Whether there can be any other change, so that all must be listed again.
+    pub has_other_changes: bool,
+}
+
+impl Update {
+    /// Adds the next translation.
+    pub(crate) fn append(&mut self, mut later: Self) {
+        self.changes.append(later.changes);
+        self.fallbacks.append(&mut later.fallbacks);
+        self.tenants.names.append(&mut later.tenants.names);
+        self.tenants
+            .moved_namespaces
+            .append(&mut later.tenants.moved_namespaces);
+    }
+}
+
+impl References {
+    /// Adds later changes.
+    pub fn append(&mut self, later: &mut Self) {
+        self.added.append(&mut later.added);
+        self.has_other_changes |= later.has_other_changes;
     }
 }

@@ -16,8 +16,8 @@ use crate::last_good::Kept;
 use crate::leader::{HoldReport, Leader};
 use crate::rollbacks::Selection;
 use crate::stages::ShardsOf;
-use crate::store::{Environment, References, Scope, Store, authorizers, fallbacks};
-use crate::update::{FollowUp, Input, Update};
+use crate::store::{Environment, Scope, Store, authorizers, fallbacks};
+use crate::update::{FollowUp, Input, References, Update};
 
 /// All objects, each in its served version. One task owns it.
 #[derive(Debug)]

@@ -120,8 +120,7 @@ impl Translation {
                 turns: vec![Turn { id, policies_max }],
                 ..Share::default()
             };
-            let mut recreated = changes.append(self.translate_share(view, dirty, share));
-            changes.recreated.append(&mut recreated);
+            changes.append(self.translate_share(view, dirty, share));
         }
         changes
     }

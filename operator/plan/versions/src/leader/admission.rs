@@ -90,8 +90,7 @@ impl Leader {
         }
         store.apply(admitted);
         let translated = self.translate(store, Scope::ChangedUpToLimit);
-        let mut update =
-            self.review_into_update(store, committed, Occasion::Events, translated, &shifted);
+        let mut update = self.review(store, committed, Occasion::Events, translated, &shifted);
         if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
             follow_up = FollowUp::Reconcile;
         }

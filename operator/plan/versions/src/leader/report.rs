@@ -13,6 +13,7 @@ use operator_objects::version::Version;
 use super::Leader;
 use crate::context::Context;
 use crate::holds::Hold;
+use crate::mistakes;
 use crate::rollbacks::seconds_left;
 use crate::store::Store;
 
@@ -68,62 +69,42 @@ impl<'a> HoldReport<'a> {
             ..
         } = self.leader;
         let held = holds.all().get(key)?;
-        let (message, is_problem) = match &held.hold {
-            Hold::Batch => {
-                let tenant = self.store.model().index.tenant_of(&key.namespace);
-                match holds
-                    .batches()
-                    .id(key)
-                    .and_then(|id| batches.problem(&(tenant, id.clone())))
-                {
-                    Some((problem, is_overdue)) => {
-                        (format!("its batch waits: {problem}"), is_overdue)
-                    }
-                    None => ("it waits for the other objects of its batch".into(), false),
+        let mut is_problem = false;
+        let message = match &held.hold {
+            Hold::Batch => match batches.problem(self.store, holds, key) {
+                Some((problem, is_overdue)) => {
+                    is_problem = is_overdue;
+                    format!("its batch waits: {problem}")
                 }
+                None => "it waits for the other objects of its batch".into(),
+            },
+            Hold::Queued if let Some(mistake) = holds.queues().mistake(key) => {
+                is_problem = true;
+                format!("its stage waits: {}", mistakes::with_fix(mistake))
             }
-            Hold::Queued if let Some(mistake) = holds.queues().mistake(key) => (
-                format!(
-                    "its stage waits: {mistake}. No shard serves this version. Correct that, or accept it with the annotation {ROLLOUT_ANNOTATION}: Direct"
-                ),
-                true,
+            Hold::Queued => "it waits for its stage; see `shardway rollout`".into(),
+            Hold::Trial => match stages.trial_of(key).map(|trial| trial.report().revision) {
+                None | Some(0) => "one shard tries it; see `shardway rollout`".into(),
+                Some(revision) => {
+                    format!("one shard tries revision {revision}; see `shardway rollout`")
+                }
+            },
+            Hold::Pinned(Pin::Rollback { name, .. }) => format!(
+                "Rollback {name} has undone its changes; delete the Rollback to serve this version"
             ),
-            Hold::Queued => (
-                "it waits for its stage; see `shardway rollout`".into(),
-                false,
-            ),
-            Hold::Trial => {
-                let subject = match stages.trial_of(key).map(|trial| trial.report().revision) {
-                    None | Some(0) => "it".into(),
-                    Some(revision) => format!("revision {revision}"),
-                };
-                (
-                    format!("one shard tries {subject}; see `shardway rollout`"),
-                    false,
-                )
-            }
-            Hold::Pinned(Pin::Rollback { name, .. }) => (
-                format!(
-                    "Rollback {name} has undone its changes; delete the Rollback to serve this version"
-                ),
-                false,
-            ),
-            Hold::Pinned(Pin::Reverted { cause, .. }) => (
+            Hold::Pinned(Pin::Reverted { cause, .. }) => {
+                is_problem = true;
                 format!(
                     "{cause}. Correct the object, or skip the stage with the annotation {ROLLOUT_ANNOTATION}: Direct"
-                ),
-                true,
-            ),
+                )
+            }
         };
-        let reason = reason(&held.hold);
-        Some((
-            held.version(),
-            Notice {
-                reason,
-                message,
-                is_problem,
-            },
-        ))
+        let notice = Notice {
+            reason: reason(&held.hold),
+            message,
+            is_problem,
+        };
+        Some((held.version(), notice))
     }
 
     /// The state of a Rollback, and whether it expires soon. `None` until it is resolved.
@@ -141,14 +122,12 @@ impl<'a> HoldReport<'a> {
             (Reason::Pinned, result.message.clone())
         };
         let is_problem = result.is_refused;
-        Some((
-            Notice {
-                reason,
-                message,
-                is_problem,
-            },
-            rollbacks.is_expiring(key) && !is_problem,
-        ))
+        let notice = Notice {
+            reason,
+            message,
+            is_problem,
+        };
+        Some((notice, rollbacks.is_expiring(key) && !is_problem))
     }
 
     /// The Rollback that pins an object.

@@ -25,7 +25,7 @@ impl Leader {
         committed: &RoutingSnapshot,
     ) -> Update {
         let translated = self.translate(store, Scope::Turn);
-        self.review_into_update(store, committed, Occasion::Events, translated, &[])
+        self.review(store, committed, Occasion::Events, translated, &[])
     }
 
     /// Judges the trials, and finds the batches and Rollbacks whose time has come.
@@ -131,7 +131,7 @@ impl Leader {
                 store.set_spec_to_commit(key, committed_spec(committed, key));
             }
         }
-        self.review_into_update(store, committed, occasion, translated, switches)
+        self.review(store, committed, occasion, translated, switches)
     }
 
     fn translate_trial(

@@ -39,7 +39,7 @@ impl Leader {
         store.mark_all_specs(committed);
         let routes = store.reconcile_fallbacks(committed, unread);
         self.store_fallbacks(store, routes);
-        all.into()
+        all
     }
 
     /// Gives the store all live versions, as on a follower.

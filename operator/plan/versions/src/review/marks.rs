@@ -15,7 +15,7 @@ use super::{Occasion, Review};
 use crate::committed::committed_gateway;
 use crate::context::Context;
 use crate::holds::Holds;
-use crate::store::Translated;
+use crate::update::Update;
 
 impl Review {
     /// Marks the objects whose live version an event can affect without a change of the served
@@ -95,7 +95,7 @@ impl Review {
         &mut self,
         context: Context<'_>,
         holds: &mut Holds,
-        translated: &Translated,
+        translated: &Update,
         occasion: Occasion,
     ) {
         holds.submit_for_review(&mut self.marked);
@@ -219,7 +219,7 @@ impl Review {
 
     /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address.
     /// One can get the requests of the other.
-    fn note_ingresses_near(&mut self, context: Context<'_>, translated: &Translated) {
+    fn note_ingresses_near(&mut self, context: Context<'_>, translated: &Update) {
         if self.footprints.is_empty()
             || self
                 .footprints

@@ -12,13 +12,13 @@ use operator_effects::{Entries, Guard, Outcome, State, Subject};
 
 use super::{Comparer, Occasion};
 use crate::holds::Hold;
-use crate::store::Translated;
+use crate::update::Update;
 
 impl Comparer<'_> {
     /// The revived objects that would lose their last check of clients, without `force`.
     pub(super) fn unprotected_revivals(
         &self,
-        translated: &Translated,
+        translated: &Update,
         occasion: Occasion,
     ) -> BTreeSet<ObjectKey> {
         let may_have_changed = |gateway: &GatewayKey| {

@@ -9,7 +9,7 @@ use api::{Kind, ObjectKey, Revision};
 use api_snapshot::hold::Pin;
 use api_snapshot::spec_history::SpecHistory;
 use api_snapshot::{RoutingSnapshot, encode};
-use operator_index::{Index, ServiceKey};
+use operator_index::Index;
 use operator_objects::version::Version;
 
 use super::targets::with_targets;
@@ -106,16 +106,7 @@ impl Selection {
                 && selected.contains(key)
                 && !is_from_deleted_namespace(index, committed, key, *spec)
             {
-                let gone = old
-                    .dependencies(&key.namespace)
-                    .into_iter()
-                    .find(|service| {
-                        Kind::of(service) == Some(Kind::Service)
-                            && service.namespace == key.namespace
-                            && index
-                                .service(&ServiceKey::new(&service.namespace, &service.name))
-                                .is_none()
-                    });
+                let gone = context.missing_services(key, &old).next();
                 self.notes.extend(
                     gone.map(|service| format!("{key} needs {service}, which does not exist")),
                 );

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 
-use api::{GatewayKey, ObjectKey, RouteKey};
+use api::{ObjectKey, RouteKey};
 use api_snapshot::{Level, RoutingSnapshot};
 use operator_index::{Dirty, Index};
 use operator_neighbourhood::Model;
 use operator_objects::Unread;
-use operator_translate::{Changes, ROUTES_AT_ONCE};
+use operator_translate::ROUTES_AT_ONCE;
 
 use super::{Store, admitted};
+use crate::update::{ChangedTenants, References, Update};
 
 /// The objects that a translation includes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,59 +27,8 @@ pub(crate) enum Scope {
     All,
 }
 
-/// Translated changes that are not reviewed yet.
-#[derive(Debug, Default)]
-pub(crate) struct Translated {
-    pub(crate) changes: Changes,
-    /// Routes whose fallback may have changed.
-    pub(crate) fallbacks: BTreeSet<RouteKey>,
-    pub(crate) recreated: Vec<GatewayKey>,
-    pub(crate) gateways: BTreeSet<GatewayKey>,
-    pub(crate) tenants: ChangedTenants,
-}
-
-/// The changes that can affect the facts of tenants.
-#[derive(Debug, Default)]
-pub struct ChangedTenants {
-    /// The names of the changed Tenants.
-    pub names: BTreeSet<String>,
-    /// The namespaces that have got another tenant.
-    pub moved_namespaces: BTreeSet<String>,
-}
-
-/// The changes of the Secrets and ConfigMaps that the objects refer to.
-#[derive(Debug, Default, Clone, PartialEq)]
-pub struct References {
-    /// Secrets that Gateways and ListenerSets have added.
-    pub added: BTreeSet<ObjectKey>,
-    /// Whether there can be any other change, so that all must be listed again.
-    pub has_other_changes: bool,
-}
-
-impl References {
-    /// Adds later changes.
-    pub fn append(&mut self, later: &mut Self) {
-        self.added.append(&mut later.added);
-        self.has_other_changes |= later.has_other_changes;
-    }
-}
-
-impl Translated {
-    /// Adds the next translation.
-    pub(crate) fn append(&mut self, mut later: Self) {
-        self.recreated.extend(self.changes.append(later.changes));
-        self.recreated.append(&mut later.recreated);
-        self.fallbacks.append(&mut later.fallbacks);
-        self.gateways.append(&mut later.gateways);
-        self.tenants.names.append(&mut later.tenants.names);
-        self.tenants
-            .moved_namespaces
-            .append(&mut later.tenants.moved_namespaces);
-    }
-}
-
 impl Store {
-    pub(crate) fn translate(&mut self, scope: Scope) -> Translated {
+    pub(crate) fn translate(&mut self, scope: Scope) -> Update {
         let dirty = self.convert_ingresses(scope);
         self.translate_converted(scope, dirty)
     }
@@ -89,7 +39,7 @@ impl Store {
         committed: &RoutingSnapshot,
         unread: &Unread,
         is_held: &dyn Fn(&ObjectKey) -> bool,
-    ) -> Translated {
+    ) -> Update {
         // Only the conversion tells which Ingresses wait.
         let dirty = self.convert_ingresses(Scope::All);
         let (kept, guests) = {
@@ -137,7 +87,7 @@ impl Store {
         &mut self,
         scope: Scope,
         (dirty, ingresses): (Dirty, BTreeSet<ObjectKey>),
-    ) -> Translated {
+    ) -> Update {
         let Model {
             index, translation, ..
         } = &mut self.model;
@@ -159,12 +109,11 @@ impl Store {
             |route| translation.falls_back(route),
             |index: &Index, route| translation.is_untranslated(index, route),
         );
-        Translated {
-            gateways: take(&mut changes.translated_gateways),
-            recreated: take(&mut changes.recreated),
+        Update {
             changes,
             fallbacks,
             tenants,
+            ..Update::default()
         }
     }
 
