@@ -11,11 +11,11 @@ use api::condition::types;
 use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use operator_effects::Areas;
 use operator_index::{Multimap, Parent};
+use operator_last_good::committed::Spec;
 use operator_objects::version::Version;
 use operator_translate::status::{gateway_object, is_true};
 use serde_json::Value;
 
-use crate::committed::Spec;
 use crate::context::Context;
 use crate::holds::Holds;
 

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use api::{Kind, ObjectKey, TenantId};
 use api_snapshot::hold::{LiveSpec, Pin};
 use api_snapshot::{Delta, Fact, FactKey, Level, Op, RoutingSnapshot};
+use operator_last_good::committed::Spec;
 use operator_objects::version::Version;
 
 use self::queues::Queues;
 pub(crate) use self::queues::{Interrupted, RouteRequests};
 use crate::batch_members::BatchMembers;
-use crate::committed::Spec;
 use crate::context::Context;
 use crate::store::{NAMESPACE_BYTES_MAX, Store, Switch};
 

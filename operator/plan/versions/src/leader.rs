@@ -31,11 +31,11 @@ use api::{ObjectKey, RouteKey};
 use api_snapshot::hold::Pin;
 use api_snapshot::{ChangeNote, Delta, FactKey, Level, RoutingSnapshot};
 use operator_effects::Violation;
+use operator_last_good::committed::committed_spec;
 
 pub use self::report::{HoldReport, Notice};
 pub use self::steps::REVERTED;
 use crate::batches::Batches;
-use crate::committed::committed_spec;
 use crate::context::{Clock, Context};
 use crate::holds::{Hold, Holds};
 use crate::review::{Comparer, Occasion, Review};

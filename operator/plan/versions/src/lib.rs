@@ -12,7 +12,7 @@
 //! | reason | it serves | module |
 //! |---|---|---|
 //! | the object is rejected, or its file cannot be read | its last valid spec | `store::specs` |
-//! | such an object has no stored spec, or the API server refuses what the spec refers to | its committed entries | `last_good` |
+//! | such an object has no stored spec, or the API server refuses what the spec refers to | its committed entries | the crate `operator-last-good` |
 //! | rules of a route cannot be served | the last version without such rules | `store::fallbacks` |
 //! | a batch is incomplete, a stage runs, or a pin exists | its committed spec | `leader` |
 //!
@@ -23,7 +23,6 @@
 //! - Only this crate changes the index and the translation. Other crates read them.
 //! - Each [`Update`] has passed the review: no earlier version keeps a restriction of the live
 //!   objects from a request.
-//! - The committed entries of an object that cannot be read stay until it can be read again.
 //! - No update needs more than the committed format level.
 //!
 //! It deliberately does not know: addresses, ports, the placement of Gateways, Raft, sockets and
@@ -31,11 +30,9 @@
 
 mod batch_members;
 mod batches;
-mod committed;
 mod context;
 mod footprint;
 mod holds;
-mod last_good;
 mod leader;
 mod mistakes;
 mod review;
@@ -45,10 +42,12 @@ mod store;
 mod update;
 mod versions;
 
-pub use committed::{committed_fact, committed_gateway, committed_listener, pool_names};
 pub use context::Clock;
-pub use last_good::{Kept, KeptFacts, pending_facts};
 pub use leader::{HoldReport, Notice, REVERTED};
+pub use operator_last_good::committed::{
+    committed_fact, committed_gateway, committed_listener, pool_names,
+};
+pub use operator_last_good::{Kept, KeptFacts, pending_facts};
 pub use rollbacks::{Selection, check_revision};
 pub use stages::ShardsOf;
 pub use store::Environment;

@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 use api::condition::{Reason, types};
 use api::rollout::ROLLOUT_ANNOTATION;
 use api::{ObjectKey, Problem};
+use operator_last_good::committed::decode_stored;
 use operator_neighbourhood::Drafts;
 use operator_objects::spec::ParentRef;
 use operator_objects::version::Version;
 use operator_translate::Translation;
 use operator_translate::status::{Condition, ConditionStatus, ObjectStatus};
 
-use crate::committed::decode_stored;
 use crate::context::Context;
 use crate::holds::Holds;
 

@@ -11,11 +11,11 @@ use api::{BackendKey, GatewayKey, Name, ObjectKey, Revision, RouteKey, ShardId, 
 use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::stage::Stage;
 use api_snapshot::{Delta, Fact, FactKey, RoutingSnapshot};
+use operator_last_good::committed::Spec;
 use operator_scaling::ShardReports;
 
 use self::trial::Canary;
 pub(crate) use self::trial::{EndedTrial, Trial};
-use crate::committed::Spec;
 use crate::context::Context;
 use crate::footprint::Footprints;
 use crate::holds::{Hold, Holds};

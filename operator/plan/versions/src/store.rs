@@ -15,6 +15,8 @@ use api_pool::rollback::RolloutMode;
 use api_snapshot::{Delta, Epoch, Level, RoutingSnapshot, decode, encode};
 use operator_index::{Dirty, Index};
 use operator_ingress::Served;
+use operator_last_good::committed::{Spec, decode_stored};
+use operator_last_good::{Kept, LastGood, Unreadable};
 use operator_neighbourhood::Model;
 use operator_objects::Unread;
 use operator_objects::spec::{Event, Object};
@@ -25,8 +27,6 @@ use self::specs::Specs;
 pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
 
 pub(crate) use self::translating::Scope;
-use crate::committed::{Spec, decode_stored};
-use crate::last_good::{Kept, LastGood, Unreadable};
 
 /// The objects in their served versions.
 #[derive(Debug)]

@@ -6,13 +6,13 @@ use api::{GatewayKey, ObjectKey, Revision};
 use api_snapshot::{Delta, Fact, Level, RoutingSnapshot};
 use operator_index::Index;
 use operator_ingress::Served;
+use operator_last_good::Kept;
 use operator_neighbourhood::Model;
 use operator_objects::Unread;
 use operator_objects::spec::Event;
 use operator_translate::{ServedAs, Translation};
 
 use crate::context::Clock;
-use crate::last_good::Kept;
 use crate::leader::{HoldReport, Leader};
 use crate::rollbacks::Selection;
 use crate::stages::ShardsOf;

@@ -7,16 +7,16 @@ use api::rollout::can_be_held;
 use api::{Kind, ObjectKey};
 use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
+use operator_last_good::Kept;
+use operator_last_good::committed::Spec;
 use operator_objects::spec::{Event, Meta};
 use operator_objects::version::Version;
 
 use super::Leader;
 use crate::batch_members::may_be_member;
 use crate::batches;
-use crate::committed::Spec;
 use crate::context::Context;
 use crate::holds::{Held, Hold};
-use crate::last_good::Kept;
 use crate::review::Occasion;
 use crate::store::{Scope, Store, Switch};
 use crate::update::{FollowUp, Update};

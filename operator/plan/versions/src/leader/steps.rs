@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use api::ShardId;
 use api_snapshot::{ChangeNote, Delta, FactKey, RoutingSnapshot};
+use operator_last_good::committed::committed_spec;
 use operator_scaling::ShardReports;
 
 use super::Leader;
-use crate::committed::committed_spec;
 use crate::context::Context;
 use crate::holds::Hold;
 use crate::review::Occasion;

@@ -7,11 +7,11 @@ use api::ObjectKey;
 use api::mutation::Mutation;
 use api_snapshot::hold::{LiveSpec, Pin};
 use api_snapshot::{Fact, FactKey, Level, RoutingSnapshot, decode};
+use operator_last_good::committed::{Spec, committed_spec, decode_stored};
 use operator_objects::Unread;
 use operator_objects::version::Version;
 
 use super::Leader;
-use crate::committed::{Spec, committed_spec, decode_stored};
 use crate::context::Context;
 use crate::holds::Hold;
 use crate::review::Occasion;

@@ -4,11 +4,11 @@
 use api::ObjectKey;
 use api::rollout::BATCH_ANNOTATION;
 use api_snapshot::hold::Pin;
+use operator_last_good::committed::Spec;
 use operator_objects::version::Version;
 
 use super::Leader;
 use crate::batches;
-use crate::committed::Spec;
 use crate::holds::Hold;
 use crate::store::{Store, Switch};
 

@@ -10,12 +10,12 @@ use api::{GatewayKey, Kind, ObjectKey};
 use api_snapshot::config::RuleSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
+use operator_last_good::committed::{Spec, decode_stored};
 use operator_neighbourhood::{Neighbourhood, Replacements};
 use operator_translate::FilterMistakes;
 
 use super::Comparer;
 use super::missing_filters::KnownFilters;
-use crate::committed::{Spec, decode_stored};
 use crate::holds::Hold;
 use crate::stages::Stages;
 

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use api::{Kind, ObjectKey};
 use api_snapshot::RoutingSnapshot;
 use operator_index::Index;
+use operator_last_good::committed::{committed_spec, decode_stored};
 use operator_objects::spec::Object;
 use operator_translate::{MeantFilter, MissingFilter};
 
-use crate::committed::{committed_spec, decode_stored};
 use crate::holds::{Hold, Holds};
 
 /// All that is known about the RouteFilters that the live objects lack.

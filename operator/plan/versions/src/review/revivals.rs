@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_snapshot::hold::Pin;
-use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
+use api_snapshot::{GatewayEntryKey, RoutingSnapshot};
 use operator_effects::{Entries, Guard, Outcome, State, Subject};
+use operator_last_good::committed::committed_entries;
 
 use super::{Comparer, Occasion};
 use crate::holds::Hold;
@@ -128,15 +129,7 @@ pub(super) fn committed_without_rules(
     committed: &RoutingSnapshot,
     gateway: &GatewayKey,
 ) -> Entries {
-    let entries = committed
-        .whole(gateway)
-        .map(|whole| whole.tip_entries())
-        .unwrap_or_default();
-    let others = entries
-        .iter()
-        .filter_map(|(key, value)| match decode("entry key", key).ok()? {
-            GatewayEntryKey::Rule(..) => None,
-            key => Some((key, decode("entry", value).ok()?)),
-        });
-    others.collect()
+    committed_entries(committed, gateway, |key| {
+        !matches!(key, GatewayEntryKey::Rule(..))
+    })
 }

@@ -10,10 +10,10 @@ use api_snapshot::hold::Pin;
 use api_snapshot::spec_history::SpecHistory;
 use api_snapshot::{RoutingSnapshot, encode};
 use operator_index::Index;
+use operator_last_good::committed::{Spec, committed_spec, decode_stored};
 use operator_objects::version::Version;
 
 use super::targets::with_targets;
-use crate::committed::{Spec, committed_spec, decode_stored};
 use crate::context::Context;
 use crate::holds::Hold;
 use crate::review::{Accepted, Comparer};

@@ -9,10 +9,10 @@ use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::hold::Pin;
 use api_snapshot::stage::Stage;
 use api_snapshot::{Origin, SetHash};
+use operator_last_good::committed::Spec;
 use operator_objects::spec::Route;
 use operator_slo::stage::Changed;
 
-use crate::committed::Spec;
 use crate::context::Context;
 use crate::footprint::Footprints;
 use crate::holds::{Hold, Holds, Interrupted, RouteRequests};

@@ -10,6 +10,10 @@ use api_snapshot::{
     Fact, FactKey, GatewayEntry, GatewayEntryKey, RoutingSnapshot, WholeGateway, decode,
 };
 use operator_index::{Index, Parent};
+use operator_last_good::Unreadable;
+use operator_last_good::committed::{
+    committed_fact, committed_gateway, committed_object, pool_names,
+};
 
 use operator_objects::spec::Object;
 use operator_translate::status::gateway_object;
@@ -18,8 +22,6 @@ use operator_translate::{
 };
 
 use super::{Store, fallbacks};
-use crate::committed::{committed_fact, committed_gateway, committed_object, pool_names};
-use crate::last_good::Unreadable;
 
 impl Store {
     /// Takes over what the last leader has admitted, and its fallbacks. Cost: O(committed entries).

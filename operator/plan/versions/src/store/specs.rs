@@ -12,12 +12,12 @@ use std::sync::Arc;
 use api::{Kind, ObjectKey};
 use api_snapshot::{FactKey, Level, Op, RoutingSnapshot, SpecSet, decode, encode};
 use operator_index::{Dirty, Index};
+use operator_last_good::committed::decode_stored;
 use operator_objects::Unread;
 use operator_objects::spec::{Event, Object, PolicyTargetRef};
 use operator_objects::stored::{self, Identity, StoredTarget};
 
 use crate::batch_members::BatchMembers;
-use crate::committed::decode_stored;
 
 /// Size of the specs of one namespace, bytes: about 30,000 routes. Further ones are not stored, so that a tenant cannot fill the log.
 pub(crate) const NAMESPACE_BYTES_MAX: usize = 16 * 1024 * 1024;

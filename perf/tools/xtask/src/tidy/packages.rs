@@ -25,7 +25,8 @@ const ALLOWED: &[(&str, &str)] = &[
     // Compares two states with the table that shards use.
     ("operator-effects",        "api* shard-proxy-table"),
     ("operator-neighbourhood",  "api* operator-effects operator-objects operator-index operator-ingress operator-translate"),
-    ("operator-versions",       "api* operator-effects operator-neighbourhood operator-objects operator-index operator-ingress operator-translate operator-scaling operator-slo"),
+    ("operator-last-good",      "api* operator-neighbourhood operator-objects operator-index operator-ingress operator-translate"),
+    ("operator-versions",       "api* operator-effects operator-last-good operator-neighbourhood operator-objects operator-index operator-ingress operator-translate operator-scaling operator-slo"),
     ("operator-planner",        "api* operator-versions operator-objects operator-index operator-ingress operator-translate operator-placement operator-scaling operator-slo"),
     ("operator-kubeconfig",     ""),
     ("operator-echo",           ""),

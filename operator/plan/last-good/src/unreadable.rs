@@ -16,9 +16,11 @@ use operator_translate::status::{class_object, gateway_object, listener_set_obje
 use crate::committed::committed_gateway;
 
 /// The objects that are rejected or unread, and the Ingresses that wait for such objects.
-pub(crate) struct Unreadable<'a> {
-    pub(crate) committed: &'a RoutingSnapshot,
-    pub(crate) index: &'a Index,
+pub struct Unreadable<'a> {
+    /// The state with their entries.
+    pub committed: &'a RoutingSnapshot,
+    /// The objects that are read.
+    pub index: &'a Index,
     pub(crate) unread: &'a Unread,
     waiting_ingresses: BTreeSet<&'a ObjectKey>,
     /// The tenants of these Ingresses, by the [`host_id`] of each host. `None` stands for all tenants, which share the host.
@@ -28,7 +30,8 @@ pub(crate) struct Unreadable<'a> {
 }
 
 impl<'a> Unreadable<'a> {
-    pub(crate) fn new(
+    /// Collects the objects. `waiting` has each waiting Ingress with each of its hosts.
+    pub fn new(
         committed: &'a RoutingSnapshot,
         index: &'a Index,
         unread: &'a Unread,
@@ -53,7 +56,8 @@ impl<'a> Unreadable<'a> {
         }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether all objects are read and valid.
+    pub fn is_empty(&self) -> bool {
         self.unread.is_empty()
             && self.waiting_ingresses.is_empty()
             && self.index.rejections().len() == 0
@@ -75,7 +79,7 @@ impl<'a> Unreadable<'a> {
     }
 
     /// Whether a Gateway, its class or its front cannot be read.
-    pub(crate) fn includes_gateway(&self, key: &GatewayKey) -> bool {
+    pub fn includes_gateway(&self, key: &GatewayKey) -> bool {
         let gateway = self.index.gateway(key);
         let class = gateway.and_then(|gateway| self.index.class(&gateway.class_name));
         let front = class.and_then(|class| class.front());
@@ -83,12 +87,13 @@ impl<'a> Unreadable<'a> {
             || front.is_some_and(|front| self.lacks_gateway_or_class(&front))
     }
 
-    pub(crate) fn includes_listener_set(&self, key: &ListenerSetKey) -> bool {
+    /// Whether a ListenerSet cannot be read.
+    pub fn includes_listener_set(&self, key: &ListenerSetKey) -> bool {
         self.index.listener_set(key).is_none() && self.may_exist(&listener_set_object(key))
     }
 
     /// Whether a route, or a ListenerSet to which it refers, cannot be read.
-    pub(crate) fn includes_route(&self, key: &RouteKey) -> bool {
+    pub fn includes_route(&self, key: &RouteKey) -> bool {
         match self.index.indexed_route(key) {
             Some(route) => {
                 route.has_listener_set
@@ -100,7 +105,7 @@ impl<'a> Unreadable<'a> {
 
     /// The namespaces of the committed routes and ListenerSets that cannot be read, each with its Gateway.
     /// Cost, if there is such an object: O(committed entries).
-    pub(crate) fn guests(&self) -> BTreeSet<(GatewayKey, api::Name)> {
+    pub fn guests(&self) -> BTreeSet<(GatewayKey, api::Name)> {
         let mut guests = BTreeSet::new();
         if self.is_empty() {
             return guests;

@@ -27,7 +27,8 @@ pub struct Kept<'a> {
 }
 
 impl LastGood {
-    pub(crate) fn beside<'a>(&'a self, model: &'a Model) -> Kept<'a> {
+    /// Gives access to the kept entries, beside the translation of the other objects.
+    pub fn beside<'a>(&'a self, model: &'a Model) -> Kept<'a> {
         Kept {
             last_good: self,
             index: &model.index,
@@ -237,7 +238,7 @@ impl<'a> Kept<'a> {
     }
 
     /// The kept rules and policies of a Gateway that can be read.
-    pub(crate) fn entries_of(
+    pub fn entries_of(
         self,
         gateway: &GatewayKey,
     ) -> impl Iterator<Item = (&'a GatewayEntryKey, &'a GatewayEntry)> + use<'a> {
@@ -246,7 +247,7 @@ impl<'a> Kept<'a> {
 
     /// Removes the kept rules of a route in the commit that has its new rules. A new rule could
     /// otherwise uncover an old one.
-    pub(crate) fn remove_replaced_rules(self, changes: &mut Changes) {
+    pub fn remove_replaced_rules(self, changes: &mut Changes) {
         for (gateway, kept) in &self.last_good.entries {
             let Some(change) = changes.gateways.get_mut(gateway) else {
                 continue;

@@ -1,5 +1,20 @@
-//! Committed entries of objects that this process could never read. They stay committed.
+//! Keeps the committed entries of objects that this process could never read. [pure]
+//!
+//! ```text
+//!   the committed state, the index, Unread --> Unreadable --> LastGood --> Kept --> the planner, the statuses
+//! ```
+//!
+//! `operator-versions` serves the stored spec of such an object if there is one. This crate covers
+//! the rest: a Gateway or a route that the API server does not list, and a state without specs.
+//!
+//! **Invariants**
+//! - The committed entries of an object that cannot be read stay until it can be read again.
+//! - A revoked grant and a new SecurityPolicy still take effect on them.
+//! - It never changes the index or the translation.
+//!
+//! It deliberately does not know: holds, fallbacks, and which version of an object is served.
 
+pub mod committed;
 mod facts;
 mod hostnames;
 mod kept;
@@ -16,16 +31,17 @@ use operator_index::{Index, ServiceKey};
 use operator_objects::Unread;
 use operator_translate::{Translation, permits_backend};
 
+use self::committed::committed_entries;
 pub use self::facts::{KeptFacts, pending_facts};
 use self::hostnames::KeptHostnames;
 pub use self::kept::Kept;
-pub(crate) use self::unreadable::Unreadable;
+pub use self::unreadable::Unreadable;
 
 /// Committed entries whose objects cannot be read.
 ///
-/// They stay for Gateways and routes that the API server does not list, and for those without a stored spec. See `Specs` for all others.
+/// They stay for Gateways and routes that the API server does not list, and for those without a stored spec.
 #[derive(Debug, Default)]
-pub(crate) struct LastGood {
+pub struct LastGood {
     gateways: BTreeSet<GatewayKey>,
     /// Rules of unreadable routes, and of routes that are attached to an unreadable ListenerSet. Also the policies on both, and
     /// the SecurityPolicies that are unreadable themselves.
@@ -44,7 +60,7 @@ pub(crate) struct LastGood {
 
 impl LastGood {
     /// Finds the committed entries of unreadable objects. Cost: O(committed entries).
-    pub(crate) fn of(unreadable: &Unreadable<'_>, translation: &Translation) -> Self {
+    pub fn of(unreadable: &Unreadable<'_>, translation: &Translation) -> Self {
         let (snapshot, index, unread) = (unreadable.committed, unreadable.index, unreadable.unread);
         let mut last_good = Self {
             unread: unread.clone(),
@@ -163,13 +179,8 @@ impl LastGood {
         index: &Index,
         gateway: &GatewayKey,
     ) -> Vec<(GatewayEntryKey, Option<GatewayEntry>)> {
-        let entries = committed
-            .whole(gateway)
-            .map(|chain| chain.tip_entries())
-            .unwrap_or_default();
-        let revoked = entries.iter().filter_map(|(key, value)| {
-            let (key, old): (GatewayEntryKey, GatewayEntry) =
-                (decode("entry key", key).ok()?, decode("entry", value).ok()?);
+        let entries = committed_entries(committed, gateway, |_| true);
+        let revoked = entries.into_iter().filter_map(|(key, old)| {
             let new = self.permitted(index, &key, old.clone());
             (new != old).then_some((key, Some(new)))
         });
@@ -178,12 +189,22 @@ impl LastGood {
 
     /// Adds the facts that the kept entries use. Cost: O(kept entries).
     fn add_facts(&self, committed: &RoutingSnapshot, facts: &mut KeptFacts) {
-        for entry in self.entries.values().flat_map(BTreeMap::values) {
-            facts.add(entry);
+        self.for_each_entry(committed, |_, entry| facts.add(entry));
+    }
+
+    /// Visits the kept entries, also those of unreadable Gateways.
+    fn for_each_entry(
+        &self,
+        committed: &RoutingSnapshot,
+        mut visit: impl FnMut(&GatewayEntryKey, &GatewayEntry),
+    ) {
+        for (key, entry) in self.entries.values().flatten() {
+            visit(key, entry);
         }
-        let gateways = self.gateways.iter();
-        for chain in gateways.filter_map(|gateway| committed.whole(gateway)) {
-            facts.add_committed(chain);
+        for gateway in &self.gateways {
+            for (key, entry) in committed_entries(committed, gateway, |_| true) {
+                visit(&key, &entry);
+            }
         }
     }
 
@@ -225,13 +246,13 @@ impl LastGood {
     }
 
     /// The backends of kept rules whose endpoints can be read, by route. Cost: O(kept entries).
-    pub(crate) fn backends(
+    pub fn backends(
         &self,
         committed: &RoutingSnapshot,
         index: &Index,
     ) -> BTreeMap<RouteKey, BTreeSet<BackendKey>> {
         let mut backends: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        let mut add = |key: &GatewayEntryKey, entry: &GatewayEntry| {
+        self.for_each_entry(committed, |key, entry| {
             let GatewayEntryKey::Rule(route, _) = key else {
                 return;
             };
@@ -247,18 +268,7 @@ impl LastGood {
                 .entry(route.clone())
                 .or_default()
                 .extend(readable.cloned());
-        };
-        for (key, entry) in self.entries.values().flatten() {
-            add(key, entry);
-        }
-        let gateways = self.gateways.iter();
-        for chain in gateways.filter_map(|gateway| committed.whole(gateway)) {
-            for (key, value) in chain.tip_entries().iter() {
-                if let (Ok(key), Ok(entry)) = (decode("entry key", key), decode("entry", value)) {
-                    add(&key, &entry);
-                }
-            }
-        }
+        });
         backends
     }
 }

@@ -10,7 +10,7 @@ use operator_objects::spec::Object;
 use operator_objects::{Decoded, decode_admitted, stored};
 
 /// A stored spec; `None` if the object does not exist.
-pub(crate) type Spec = Option<Arc<[u8]>>;
+pub type Spec = Option<Arc<[u8]>>;
 
 /// The newest committed version of a listener.
 pub fn committed_listener(
@@ -37,6 +37,23 @@ pub fn committed_gateway(committed: &RoutingSnapshot, gateway: &GatewayKey) -> O
     }
 }
 
+/// The newest committed entries of a Gateway whose keys `selects` accepts. Cost: O(its entries).
+pub fn committed_entries(
+    committed: &RoutingSnapshot,
+    gateway: &GatewayKey,
+    selects: impl Fn(&GatewayEntryKey) -> bool,
+) -> BTreeMap<GatewayEntryKey, GatewayEntry> {
+    let all = committed.whole(gateway).map(|whole| whole.tip_entries());
+    let decoded = all
+        .iter()
+        .flat_map(|all| all.iter())
+        .filter_map(|(key, value)| {
+            let key = decode("entry key", key).ok().filter(&selects)?;
+            Some((key, decode("entry", value).ok()?))
+        });
+    decoded.collect()
+}
+
 /// A committed fact.
 pub fn committed_fact(committed: &RoutingSnapshot, key: &FactKey) -> Option<Fact> {
     decode("fact", committed.facts().value(&encode(key))?).ok()
@@ -52,16 +69,18 @@ pub fn pool_names(committed: &RoutingSnapshot) -> BTreeMap<PoolNumber, PoolName>
         .collect()
 }
 
-pub(crate) fn committed_spec(committed: &RoutingSnapshot, key: &ObjectKey) -> Spec {
+/// The committed spec of an object.
+pub fn committed_spec(committed: &RoutingSnapshot, key: &ObjectKey) -> Spec {
     committed.specs().value(&encode(key)).map(Arc::from)
 }
 
 /// The committed version of an object.
-pub(crate) fn committed_object(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Object> {
+pub fn committed_object(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Object> {
     decode_stored(key, &committed.specs().value(&encode(key))?)
 }
 
-pub(crate) fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
+/// The object with a stored spec. `None` if this release cannot read the spec.
+pub fn decode_stored(key: &ObjectKey, bytes: &[u8]) -> Option<Object> {
     let (document, provenance) = stored::document(key, bytes)?;
     let Decoded::Object(mut object) = decode_admitted(&document, &provenance) else {
         return None;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use api_snapshot::{FactKey, GatewayChain, GatewayEntry, WholeGateway, decode};
+use api_snapshot::{FactKey, GatewayChain, GatewayEntry, decode};
 
 /// Facts to which kept entries refer, without placements and bindings.
 #[derive(Debug, Default)]
@@ -34,15 +34,6 @@ impl KeptFacts {
                 let active = chain.entries().value(&op.key);
                 active.into_iter().for_each(&mut add);
                 op.value.as_deref().into_iter().for_each(&mut add);
-            }
-        }
-    }
-
-    /// Adds the references of all newest committed entries of a Gateway. Cost: O(its entries).
-    pub(crate) fn add_committed(&mut self, chain: WholeGateway<'_>) {
-        for (_, value) in chain.tip_entries().iter() {
-            if let Ok(entry) = decode::<GatewayEntry>("entry", value) {
-                self.add(&entry);
             }
         }
     }
