@@ -1,5 +1,5 @@
 //! Recognises the annotations and API groups of other gateways by their words, so that a product
-//! that nobody has listed counts too.
+//! that no list names counts too.
 
 /// Parts of the domains of gateways and meshes. The first line has the general words.
 const GATEWAY_WORDS: &str = "gateway ingress proxy mesh \

@@ -93,7 +93,10 @@ impl Samples {
                 tests.extend(of_location.iter().map(|test| (base, test.clone())));
             }
         }
-        let starts = host.locations.iter().map(|one| one.pattern.literal());
+        let starts = host
+            .locations
+            .iter()
+            .map(|location| location.pattern.literal());
         let mut paths: BTreeSet<String> = starts.chain(["/"]).flat_map(around).collect();
         for (base, test) in tests {
             match test {

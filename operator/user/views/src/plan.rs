@@ -60,7 +60,7 @@ impl Inspector {
             .into_iter()
             .for_each(|(key, problem)| after.entry(key).or_default().push(problem));
 
-        let snapshot = self.inspect(|of| of.snapshot.clone())?;
+        let snapshot = self.inspect(|objects| objects.snapshot.clone())?;
         let held = self.notes_about_holds(drafts, &drafted)?;
         let (mut states, mut is_partial) = ([State::new(), State::new()], is_partial);
         let mut add = |states: &mut [State; 2], gateway: &GatewayKey, areas| {
@@ -79,9 +79,10 @@ impl Inspector {
         changes
             .keys()
             .for_each(|gateway| add(&mut states, gateway, Areas::default()));
-        let (covering, mut states) = self.inspect(move |of| {
+        let (covering, mut states) = self.inspect(move |objects| {
             (
-                of.planner
+                objects
+                    .planner
                     .versions()
                     .model()
                     .members_covering_changed_hosts(&states),
@@ -91,8 +92,12 @@ impl Inspector {
         covering
             .into_iter()
             .for_each(|(gateway, areas)| add(&mut states, &gateway, areas));
-        let mut states = self.inspect(move |of| {
-            of.planner.versions().model().set_host_owners(&mut states);
+        let mut states = self.inspect(move |objects| {
+            objects
+                .planner
+                .versions()
+                .model()
+                .set_host_owners(&mut states);
             states
         })?;
         // The repair of a mistake shows what a missing RouteFilter stands for.

@@ -11,7 +11,10 @@ use crate::values::Parsed;
 impl Snippet {
     /// nginx selects the location before it runs a directive, so these answers precede all others.
     pub(super) fn add_nested_locations(&mut self, directives: &[Directive]) {
-        let mut nested: Vec<_> = directives.iter().filter(|one| is_location(one)).collect();
+        let mut nested: Vec<_> = directives
+            .iter()
+            .filter(|directive| is_location(directive))
+            .collect();
         // The sort is stable, so expressions keep their order.
         nested.sort_by_key(|location| match location.words()[1..] {
             ["=", _] => (0, Reverse(0)),
