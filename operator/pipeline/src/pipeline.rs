@@ -483,7 +483,7 @@ impl Pipeline {
     pub(crate) fn publish_problems(&mut self, batch: &Batch) -> bool {
         let unread_changed = self.unread != batch.unread;
         self.unread.clone_from(&batch.unread);
-        self.planner.set_outdated(&batch.unread);
+        self.planner.set_in_broken_files(&batch.unread);
         let mut overview = self.metrics.overview.write();
         if overview.problems == batch.problems {
             return unread_changed;

@@ -14,7 +14,7 @@ pub struct Unread {
     /// Single objects.
     pub objects: BTreeSet<ObjectKey>,
     /// Objects that the source has read, and whose file can no longer be parsed. `any` is true then.
-    pub outdated: std::sync::Arc<BTreeSet<ObjectKey>>,
+    pub in_broken_files: std::sync::Arc<BTreeSet<ObjectKey>>,
 }
 
 impl Unread {

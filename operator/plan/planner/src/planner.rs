@@ -63,8 +63,8 @@ pub struct Planner {
     pub(crate) shard_zones: ShardZones,
     pub(crate) parts: Parts,
     pub(crate) journal: Journal,
-    /// See [`Planner::set_outdated`].
-    pub(crate) outdated: std::sync::Arc<BTreeSet<api::ObjectKey>>,
+    /// See [`Planner::set_in_broken_files`].
+    pub(crate) in_broken_files: std::sync::Arc<BTreeSet<api::ObjectKey>>,
     /// The fronts that have a [`FactKey::ShardedFront`], or must get one.
     pub(crate) sharded_fronts: BTreeSet<GatewayKey>,
     /// See [`Planner::set_out_of_service`]. `None` until the rollout of this leader has reported them.
@@ -114,7 +114,7 @@ impl Planner {
             postponed: BTreeSet::new(),
             secret_seed: None,
             journal: Journal::default(),
-            outdated: Default::default(),
+            in_broken_files: Default::default(),
             has_services,
             pools: Pools::new(
                 (!has_services).then(|| Sizing::fixed(shards, shards_per_gateway as u32)),

@@ -29,7 +29,7 @@ pub struct Records<'a> {
     versions: &'a Versions,
     journal: &'a Journal,
     /// The objects whose files can no longer be parsed.
-    outdated: &'a BTreeSet<ObjectKey>,
+    in_broken_files: &'a BTreeSet<ObjectKey>,
     /// The Ingresses that wait for unread objects. Finding them costs O(Ingresses) while any waits.
     waiting_ingresses: OnceCell<BTreeSet<&'a ObjectKey>>,
 }
@@ -66,12 +66,12 @@ impl<'a> Records<'a> {
     pub(crate) fn new(
         versions: &'a Versions,
         journal: &'a Journal,
-        outdated: &'a BTreeSet<ObjectKey>,
+        in_broken_files: &'a BTreeSet<ObjectKey>,
     ) -> Self {
         Self {
             versions,
             journal,
-            outdated,
+            in_broken_files,
             waiting_ingresses: OnceCell::new(),
         }
     }
@@ -89,7 +89,7 @@ impl<'a> Records<'a> {
             return None;
         }
         let first = causes.first().map(|first| first.cause);
-        let has = |cause| causes.iter().any(|one| one.cause == cause);
+        let has = |cause| causes.iter().any(|found| found.cause == cause);
         let index = self.versions.index();
         let in_index = || index.copy_of(key).map(|object| object.meta().generation);
         let stored = Version::of(committed.specs().value(&encode(key)).as_deref());
@@ -147,8 +147,8 @@ impl<'a> Records<'a> {
     }
 
     /// Returns whether a new version of a held object changes only weights, which take effect at once.
-    pub fn passes_weights(&self, key: &ObjectKey, new: &Version) -> bool {
-        self.versions.holds().passes_weights(key, new)
+    pub fn serves_weights_of(&self, key: &ObjectKey, new: &Version) -> bool {
+        self.versions.holds().serves_weights_of(key, new)
     }
 
     /// Returns the Rollback that pins an object.

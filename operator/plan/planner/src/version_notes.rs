@@ -11,12 +11,12 @@ use crate::records::{Records, Room};
 impl Planner {
     /// Returns the version records. Only a leader has those of holds.
     pub fn records(&self) -> Records<'_> {
-        Records::new(&self.versions, &self.journal, &self.outdated)
+        Records::new(&self.versions, &self.journal, &self.in_broken_files)
     }
 
     /// Takes over the objects whose files can no longer be parsed. Only their records change.
-    pub fn set_outdated(&mut self, unread: &Unread) {
-        self.outdated.clone_from(&unread.outdated);
+    pub fn set_in_broken_files(&mut self, unread: &Unread) {
+        self.in_broken_files.clone_from(&unread.in_broken_files);
     }
 
     /// Updates the times of the version records, and plans the notes that are not stored yet. Call

@@ -231,6 +231,18 @@ impl Holds {
         }
     }
 
+    /// Gives a held object a live version with this digest, and keeps its hold as it is.
+    pub(crate) fn replace_live(&mut self, key: &ObjectKey, live: Spec, new_digest: u64) {
+        let evidence = self.queues.take_interrupted(key);
+        if let Some(mut held) = self.remove(key) {
+            if let Hold::Pinned(Pin::Reverted { digest, .. }) = &mut held.hold {
+                *digest = new_digest;
+            }
+            self.hold(key, live, held.author, held.hold);
+            self.queues.set_interrupted(key, evidence);
+        }
+    }
+
     pub(crate) fn replace_pin(&mut self, key: &ObjectKey, pin: Pin) {
         if let Some(held) = self.held.get_mut(key) {
             held.hold = Hold::Pinned(pin.clone());

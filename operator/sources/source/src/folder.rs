@@ -49,8 +49,8 @@ pub(crate) struct Folder {
     duplicates: BTreeMap<ObjectKey, BTreeSet<Arc<Path>>>,
     /// Problems of those files that have any: a batch contains all problems, but must not cost O(files).
     problems: BTreeMap<Arc<Path>, Vec<Problem>>,
-    /// The `outdated` objects of all files.
-    outdated: Arc<BTreeSet<ObjectKey>>,
+    /// The `unseen` objects of all files.
+    in_broken_files: Arc<BTreeSet<ObjectKey>>,
     pub(crate) records: Records,
     decoding: Option<Decoding>,
     /// Only for `shardway up`.
@@ -64,7 +64,7 @@ struct File {
     /// Objects that this file defines.
     objects: BTreeSet<Arc<ObjectKey>>,
     /// Those of them that the last reading did not find, and that stay because of a problem.
-    outdated: Vec<Arc<ObjectKey>>,
+    unseen: Vec<Arc<ObjectKey>>,
     /// Problems of these objects.
     object_problems: BTreeMap<Arc<ObjectKey>, (Problem, FieldPath)>,
     /// Problems of the other documents.
@@ -184,7 +184,7 @@ impl Folder {
                 Content::Unreadable(problem) => {
                     let file = self.files.entry(path).or_default();
                     file.is_incomplete = true;
-                    file.outdated = file.objects.iter().cloned().collect();
+                    file.unseen = file.objects.iter().cloned().collect();
                     file.problems = vec![problem];
                 }
                 Content::Deleted => self.remove(&path, &mut update),
@@ -221,7 +221,7 @@ impl Folder {
         }
         batch.problems = self.problems();
         batch.unread.any = self.has_unparsed_file();
-        batch.unread.outdated = Arc::clone(&self.outdated);
+        batch.unread.in_broken_files = Arc::clone(&self.in_broken_files);
         batch
     }
 
@@ -237,10 +237,10 @@ impl Folder {
         // The edit of an intact file must not cost O(objects of a broken one).
         if changes_problems {
             let files = self.problems.keys().filter_map(|path| self.files.get(path));
-            let outdated = files
-                .flat_map(|file| &file.outdated)
+            let unseen = files
+                .flat_map(|file| &file.unseen)
                 .filter(|key| is_used(key));
-            self.outdated = Arc::new(outdated.map(|key| ObjectKey::clone(key)).collect());
+            self.in_broken_files = Arc::new(unseen.map(|key| ObjectKey::clone(key)).collect());
         }
     }
 

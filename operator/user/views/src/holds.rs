@@ -31,8 +31,6 @@ enum Wait {
     },
     /// The edit is the version that has failed.
     Reverted,
-    /// The hold stays, but the weights of the edit take effect.
-    ExceptWeights,
     Batch,
     Stage,
 }
@@ -41,6 +39,8 @@ enum Wait {
 struct Holds {
     now: Option<VersionCause>,
     next: Option<Wait>,
+    /// Whether the weights of the edit take effect, although the hold stays.
+    shifts_weights: bool,
 }
 
 impl Inspector {
@@ -78,14 +78,16 @@ impl Holds {
     fn of(objects: &Objects<'_>, key: &ObjectKey, new: &Version) -> Self {
         let records = objects.planner.records();
         let now = records.hold(key).map(|hold| hold.cause);
+        let shifts_weights = records.serves_weights_of(key, new);
         let next = match committed_fact(objects.snapshot, &FactKey::Pin(key.clone())) {
             _ if !new.exists() => None,
-            _ if records.passes_weights(key, new) => Some(Wait::ExceptWeights),
             Some(Fact::Pin(Pin::Rollback { name, accepted, .. }, _)) => Some(Wait::Pin {
                 rollback: name,
                 accepted,
             }),
-            Some(Fact::Pin(Pin::Reverted { digest, .. }, _)) if digest == new.digest() => {
+            Some(Fact::Pin(Pin::Reverted { digest, .. }, _))
+                if shifts_weights || digest == new.digest() =>
+            {
                 Some(Wait::Reverted)
             }
             _ => match records.hold_of_edit(objects.snapshot, key, new) {
@@ -94,7 +96,11 @@ impl Holds {
                 None => None,
             },
         };
-        Self { now, next }
+        Self {
+            now,
+            next,
+            shifts_weights,
+        }
     }
 
     fn note(&self, violation: Option<Violation>) -> Option<String> {
@@ -102,16 +108,17 @@ impl Holds {
             let event = match wait {
                 Wait::Pin { rollback, .. } => format!("ends the pin of Rollback {rollback}"),
                 Wait::Batch => "leaves its batch".into(),
-                Wait::Reverted | Wait::ExceptWeights | Wait::Stage => "skips its stage".into(),
+                Wait::Reverted | Wait::Stage => "skips its stage".into(),
             };
             return Some(format!(
                 "this edit {event}, so all shards get it at once: with the earlier version, {violation}"
             ));
         }
         let next = match (&self.next, &self.now) {
+            _ if self.shifts_weights => "changes only weights, which take effect at once",
             (Some(Wait::Pin { .. }), _) => "keeps the pin, so it has no effect yet",
             (Some(Wait::Reverted), _) => "stays reverted",
-            (Some(Wait::ExceptWeights), _) => "changes only weights, which take effect at once",
+
             (Some(Wait::Batch), _) => "waits for its batch",
             (Some(Wait::Stage), _) => "waits for a stage",
             (None, Some(_)) => "takes effect at once",
@@ -195,7 +202,7 @@ fn violations_of(
                 !loss.is_among(&accepted.iter().copied().collect::<BTreeSet<_>>())
             }
             Wait::Batch => !difference.guards_other_backends(),
-            Wait::Reverted | Wait::ExceptWeights | Wait::Stage => true,
+            Wait::Reverted | Wait::Stage => true,
         };
         let violation = Violation::LostRestriction(loss.guard.name());
         let ended = suspects.into_iter().filter(ends);
@@ -205,9 +212,7 @@ fn violations_of(
     if let Some(interruption) = committed.and_then(|old| Interruption::of(old, live, mixture)) {
         let ends = |key: &&ObjectKey| match waiting.get(*key) {
             Some(Wait::Pin { .. } | Wait::Reverted) => interruption == Interruption::Unserved,
-            Some(Wait::ExceptWeights | Wait::Batch | Wait::Stage) => {
-                interruption != Interruption::Settings
-            }
+            Some(Wait::Batch | Wait::Stage) => interruption != Interruption::Settings,
             None => false,
         };
 

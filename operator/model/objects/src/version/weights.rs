@@ -29,17 +29,29 @@ impl Version {
     fn with_weights(&self, source: &Self, earlier: Option<&Self>) -> Self {
         let mut result = self.clone();
         for (position, rule) in self.rules().iter().enumerate() {
-            let Some((at, weights)) = counterpart(rule, position, source.rules()) else {
+            let Some(at) = counterpart(position, self.rules(), source.rules()) else {
                 continue;
             };
-            if earlier.is_none_or(|earlier| earlier.rules().get(at) != source.rules().get(at)) {
+            let Some(new) = Split::of(&source.rules()[at], rule) else {
+                continue;
+            };
+            let old = earlier.and_then(|earlier| Split::of(earlier.rules().get(at)?, rule));
+            // The backends of `rule` must not get the share that a further backend has gained.
+            if old.is_none_or(|old| old.shared != new.shared && new.further <= old.further)
+                && new.has_requests()
+            {
                 let backends = &mut result.0["object"]["spec"]["rules"][position]["backendRefs"];
-                for (number, weight) in weights.into_iter().enumerate() {
+                for (number, weight) in new.shared.into_iter().enumerate() {
                     backends[number]["weight"] = weight.into();
                 }
             }
         }
-        if self.dependencies("") == source.dependencies("") {
+        let services = source.dependencies("");
+        if self
+            .dependencies("")
+            .iter()
+            .all(|own| services.contains(own))
+        {
             let names = self.settings().chain(source.settings());
             for (name, _) in names.filter(|(name, _)| name.ends_with(CANARY_WEIGHT)) {
                 let weight = source.annotation(name);
@@ -61,44 +73,58 @@ impl Version {
     }
 }
 
-/// Returns the position of the rule that stands for `rule` in another version, and the weights that
-/// it gives to the backends of `rule`.
-fn counterpart(rule: &Value, position: usize, others: &[Value]) -> Option<(usize, Vec<u64>)> {
-    let similarity = |at: usize| {
-        let other = &others[at];
+/// The weights that one rule gives to the backends of another one.
+struct Split {
+    /// In the order of the other rule.
+    shared: Vec<u64>,
+    /// The sum for the backends that the other rule lacks.
+    further: u64,
+}
+
+impl Split {
+    /// `None` if `source` lacks a backend of `rule`.
+    fn of(source: &Value, rule: &Value) -> Option<Self> {
+        let weight = |backend: &Value| backend["weight"].as_u64().unwrap_or(1);
+        let mut further: Vec<_> = items(&source["backendRefs"]).iter().collect();
+        let mut shared = Vec::new();
+        for backend in items(&rule["backendRefs"]) {
+            let has_equal = |other: &Value, field: &str| other[field] == backend[field];
+            let same = further.iter().enumerate().filter(|(_, other)| {
+                ["kind", "namespace", "name"]
+                    .into_iter()
+                    .all(|field| has_equal(other, field))
+            });
+            let (at, _) = same.min_by_key(|(_, other)| !has_equal(other, "port"))?;
+            shared.push(weight(further.remove(at)));
+        }
+        let further = further.into_iter().map(weight).sum();
+        (!shared.is_empty()).then_some(Self { shared, further })
+    }
+
+    /// False if all requests go to the further backends.
+    fn has_requests(&self) -> bool {
+        self.further == 0 || self.shared.iter().any(|weight| *weight > 0)
+    }
+}
+
+/// Returns the position among `others` of the rule that has replaced one of `rules`. It has all the
+/// backends of that rule, and the two resemble each other more than any other rule.
+fn counterpart(position: usize, rules: &[Value], others: &[Value]) -> Option<usize> {
+    let resemblance = |position: usize, at: usize| {
+        let (rule, other) = (&rules[position], &others[at]);
+        Split::of(other, rule)?;
         let has_same_name = !rule["name"].is_null() && rule["name"] == other["name"];
-        (
+        Some((
             has_same_name,
             rule["matches"] == other["matches"],
             at == position,
-        )
+        ))
     };
-    let candidates = others
-        .iter()
-        .enumerate()
-        .filter_map(|(at, other)| Some((at, weights_in(other, rule)?)));
-    candidates.max_by_key(|(at, _)| similarity(*at))
-}
-
-/// Returns the weights that `source` gives to the backends of `rule`. `None` if it lacks one of
-/// them, or sends all requests to other backends.
-fn weights_in(source: &Value, rule: &Value) -> Option<Vec<u64>> {
-    let weight = |backend: &Value| backend["weight"].as_u64().unwrap_or(1);
-    let mut unused: Vec<_> = items(&source["backendRefs"]).iter().collect();
-    let mut weights = Vec::new();
-    for backend in items(&rule["backendRefs"]) {
-        let has_equal = |other: &Value, field: &str| other[field] == backend[field];
-        let same = unused.iter().enumerate().filter(|(_, other)| {
-            ["kind", "namespace", "name"]
-                .into_iter()
-                .all(|field| has_equal(other, field))
-        });
-        let (at, _) = same.min_by_key(|(_, other)| !has_equal(other, "port"))?;
-        weights.push(weight(unused.remove(at)));
-    }
-    let has_left = weights.iter().all(|weight| *weight == 0)
-        && unused.into_iter().any(|backend| weight(backend) > 0);
-    (!weights.is_empty() && !has_left).then_some(weights)
+    let at = (0..others.len()).max_by_key(|at| resemblance(position, *at))?;
+    let best = (0..rules.len())
+        .map(|rival| resemblance(rival, at))
+        .max()??;
+    (resemblance(position, at) == Some(best)).then_some(at)
 }
 
 fn without_weights(mut value: Value) -> Value {
@@ -154,6 +180,15 @@ mod tests {
                 "/ a=9 b=0; /x a=1 b=0",
             ],
             ["/ a=5 b=5", "/ a=5 c=5", "/ a=0 c=9", "/ a=5 b=5"],
+            // The held edit has replaced the backends of the other rule.
+            [
+                "/ a=9 b=1; /x a=1 b=0",
+                "/ a=9 b=1; /x c=1",
+                "/ a=0 b=9; /x c=1",
+                "/ a=0 b=9; /x a=1 b=0",
+            ],
+            ["/ a=9 b=1", "/ a=8 b=1 c=1", "/ a=0 b=1 c=9", "/ a=9 b=1"],
+            ["/ a=9 b=1", "/ a=8 b=1 c=1", "/ a=9 b=0 c=0", "/ a=9 b=0"],
             ["/ a=5", "/ a=5 c=5", "/ a=0 c=9", "/ a=5"],
         ] {
             let result = route(served).with_changed_weights(&route(old), &route(new));
@@ -164,8 +199,11 @@ mod tests {
     #[test]
     fn a_canary_ingress_gets_a_changed_weight_only_for_the_same_service() {
         const NAME: &str = "nginx.ingress.kubernetes.io/canary-weight";
-        let ingress = |service: &str, weight| {
-            let spec = json!({"defaultBackend": {"service": {"name": service}}});
+        let ingress = |services: &str, weight| {
+            let paths = services
+                .split(' ')
+                .map(|name| json!({"backend": {"service": {"name": name}}}));
+            let spec = json!({"rules": [{"http": {"paths": paths.collect::<Value>()}}]});
             let mut version = Version(json!({"object": {"spec": spec}}));
             version.set_annotation(NAME, weight);
             version
@@ -174,6 +212,7 @@ mod tests {
         for (service, weight, expected) in [
             ("a", Some("0"), Some("0")),
             ("a", None, None),
+            ("a a", Some("0"), Some("0")),
             ("a", Some("20"), Some("50")),
             ("b", Some("100"), Some("50")),
         ] {

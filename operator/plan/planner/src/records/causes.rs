@@ -33,7 +33,7 @@ impl<'a> Records<'a> {
             .map(|rejected| &rejected.key)
             .chain(index.policies_with_former_targets())
             .chain(index.unread_objects())
-            .chain(self.outdated)
+            .chain(self.in_broken_files)
             .map(Cow::Borrowed)
             .chain(fallbacks.map(Cow::Owned))
     }
@@ -51,7 +51,7 @@ impl<'a> Records<'a> {
             Cause::KeptRules => self.keeps_rules(committed, key),
             Cause::LastCertificate => {
                 Kind::of(key) == Some(Kind::Secret)
-                    && (is_rejected() || index.is_unread(key) || self.outdated.contains(key))
+                    && (is_rejected() || index.is_unread(key) || self.in_broken_files.contains(key))
                     && has_certificate(committed, key)
             }
             Cause::LastValid => is_rejected() && self.has_valid_version(key),
@@ -66,7 +66,7 @@ impl<'a> Records<'a> {
         let index = self.versions.index();
         let unusable = || match index.rejected(key) {
             Some(rejected) => rejected.message(),
-            None if self.outdated.contains(key) => {
+            None if self.in_broken_files.contains(key) => {
                 "its file cannot be read; see `shardway status`".into()
             }
             None if index.stands_in(key) || index.is_unread(key) => {
@@ -102,7 +102,7 @@ impl<'a> Records<'a> {
 
     /// Whether the newest version of an object is not known.
     pub(super) fn is_unread(&self, key: &ObjectKey) -> bool {
-        self.versions.index().stands_in(key) || self.outdated.contains(key)
+        self.versions.index().stands_in(key) || self.in_broken_files.contains(key)
     }
 
     fn keeps_rules(&self, committed: &RoutingSnapshot, key: &ObjectKey) -> bool {

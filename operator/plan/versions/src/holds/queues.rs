@@ -89,8 +89,13 @@ impl Queues {
         self.interrupted.get(key)
     }
 
-    pub(crate) fn set_interrupted(&mut self, key: &ObjectKey, evidence: Interrupted) {
-        self.interrupted.insert(key.clone(), evidence);
+    pub(crate) fn take_interrupted(&mut self, key: &ObjectKey) -> Option<Interrupted> {
+        self.interrupted.remove(key)
+    }
+
+    pub(crate) fn set_interrupted(&mut self, key: &ObjectKey, evidence: Option<Interrupted>) {
+        self.interrupted
+            .extend(evidence.map(|evidence| (key.clone(), evidence)));
     }
 
     /// Makes the next trial of a namespace wait for the stages of these Gateways.

@@ -44,7 +44,7 @@ impl Leader {
             {
                 let meta = object.meta();
                 shifted.extend(
-                    self.pass_weights(store, &key, &meta.stored.0)
+                    self.shift_weights(store, &key, &meta.stored.0)
                         .map(|switch| Switch {
                             author: author(meta),
                             ..switch
@@ -136,7 +136,9 @@ impl Leader {
             }
             self.holds.set_hold(&mate, Hold::Batch);
         }
+        let evidence = self.holds.queues_mut().take_interrupted(key);
         let old = self.holds.remove(key);
+        let evidence = evidence.filter(|_| old.as_ref().is_some_and(|old| old.live == live));
         let hold = match old.as_ref().map(|old| &old.hold) {
             Some(Hold::Pinned(pin)) if keeps_pin(pin, &new) => Some(Hold::Pinned(pin.clone())),
             _ if may_wait && new.exists() => {
@@ -150,6 +152,7 @@ impl Leader {
         self.batches.note_member(context, &self.holds, key, &new);
         let Some(hold) = hold else { return false };
         self.holds.hold(key, live, author, hold);
+        self.holds.queues_mut().set_interrupted(key, evidence);
         true
     }
 

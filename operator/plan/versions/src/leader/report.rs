@@ -184,7 +184,7 @@ impl<'a> HoldReport<'a> {
     }
 
     /// Whether a new version of a held object changes only weights, which take effect at once.
-    pub fn passes_weights(self, key: &ObjectKey, new: &Version) -> bool {
+    pub fn serves_weights_of(self, key: &ObjectKey, new: &Version) -> bool {
         self.leader
             .served_with_weights_of(self.store, key, new)
             .is_some()

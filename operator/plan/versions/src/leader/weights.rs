@@ -3,18 +3,16 @@
 
 use api::ObjectKey;
 use api::rollout::BATCH_ANNOTATION;
-use api_snapshot::hold::Pin;
 use operator_last_good::committed::Spec;
 use operator_objects::version::Version;
 
 use super::Leader;
 use crate::batches;
-use crate::holds::Hold;
 use crate::store::{Store, Switch};
 
 impl Leader {
     /// Gives the served version the weights that a new live version changes, and returns it.
-    pub(super) fn pass_weights(
+    pub(super) fn shift_weights(
         &mut self,
         store: &mut Store,
         key: &ObjectKey,
@@ -26,13 +24,9 @@ impl Leader {
         let served = Version::of(store.spec_to_commit(key).as_deref());
         // If all new weights are served, the held edit is the same as before: it keeps its place in
         // its stage, and gets no second stage after a failure.
-        if old.with_changed_weights(&served, &shifted).is_like(&new)
-            && let Some(mut held) = self.holds.remove(key)
-        {
-            if let Hold::Pinned(Pin::Reverted { digest, .. }) = &mut held.hold {
-                *digest = new.digest();
-            }
-            self.holds.hold(key, live.clone(), held.author, held.hold);
+        let old_with_served_weights = old.with_changed_weights(&served, &shifted);
+        if old_with_served_weights.is_like(&new) {
+            self.holds.replace_live(key, live.clone(), new.digest());
         }
         let switch = Switch::to(key, shifted.encode());
         if self.stages.trial_of(key).is_some() {
@@ -58,10 +52,10 @@ impl Leader {
             Version::of(store.spec_to_commit(key).as_deref()),
         );
         // A Rollback can be meant to undo weights, and a batch to change them with other objects.
-        let belong_to_hold = held.hold.rollback(key).is_some()
+        let hold_has_weights = held.hold.rollback(key).is_some()
             || old.annotation(BATCH_ANNOTATION) != new.annotation(BATCH_ANNOTATION)
             || batches::new_id(new, &served).is_some() && !served.has_weights_of(&old);
-        (!belong_to_hold && new.differs_only_in_weights(&old))
+        (!hold_has_weights && new.differs_only_in_weights(&old))
             .then(|| served.with_changed_weights(&old, new))
             .filter(|shifted| !shifted.is_like(&served))
     }

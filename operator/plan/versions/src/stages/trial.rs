@@ -197,7 +197,7 @@ impl Trial {
                         .filter(|_| *state == StageState::Interrupted)
                         .unwrap_or_default(),
                 };
-                holds.queues_mut().set_interrupted(key, evidence);
+                holds.queues_mut().set_interrupted(key, Some(evidence));
             }
             if holds.contains(key) {
                 switches.push(Switch::to(key, context.store.spec_to_commit(key)));

@@ -124,8 +124,8 @@ impl Folder {
                 self.release(&key, update);
             }
         }
-        let outdated = file.objects.iter().filter(|key| !found.contains_key(key));
-        file.outdated = outdated.cloned().collect();
+        let unseen = file.objects.iter().filter(|key| !found.contains_key(key));
+        file.unseen = unseen.cloned().collect();
         let mut lines = None;
         for (key, (problem, field)) in &mut file.object_problems {
             let is_located = found.contains_key(&**key);

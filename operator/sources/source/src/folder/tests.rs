@@ -253,19 +253,19 @@ fn an_unused_kind_gives_a_note_and_no_event() {
 }
 
 #[test]
-fn the_objects_in_the_broken_part_of_a_file_are_outdated_until_it_is_repaired() {
+fn the_objects_in_the_broken_part_of_a_file_are_listed_until_it_is_repaired() {
     let mut folder = Folder::default();
-    let mut outdated = |path, text: String| {
+    let mut listed = |path, text: String| {
         let batch = update(&mut folder, &[(path, Some(&text))]);
-        let keys = batch.unread.outdated.iter();
+        let keys = batch.unread.in_broken_files.iter();
         keys.map(|key| key.name.to_string()).collect::<Vec<_>>()
     };
     let both = [service("a", 80), service("b", 80)].join("---\n");
-    assert_eq!(outdated("x.yaml", both.clone()), [""; 0]);
+    assert_eq!(listed("x.yaml", both.clone()), [""; 0]);
     let broken = format!("{}---\nkind: [\n", service("a", 81));
-    assert_eq!(outdated("x.yaml", broken), ["b"]);
-    assert_eq!(outdated("y.yaml", service("c", 80)), ["b"]);
-    assert_eq!(outdated("x.yaml", both), [""; 0]);
+    assert_eq!(listed("x.yaml", broken), ["b"]);
+    assert_eq!(listed("y.yaml", service("c", 80)), ["b"]);
+    assert_eq!(listed("x.yaml", both), [""; 0]);
 }
 
 #[test]
@@ -282,7 +282,7 @@ fn an_unreadable_file_deletes_nothing() {
     let batch = folder.update(vec![change], &|_| false, Timestamp(1000));
     assert!(batch.events.is_empty());
     assert_eq!(batch.problems[0].to_string(), "x.yaml cannot be read");
-    assert_eq!(batch.unread.outdated.len(), 1);
+    assert_eq!(batch.unread.in_broken_files.len(), 1);
     let batch = update(&mut folder, &[("x.yaml", None)]);
     assert_eq!(summary(&batch), ["delete Service team/a"]);
 }

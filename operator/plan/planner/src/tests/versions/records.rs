@@ -42,7 +42,7 @@ impl World {
         let listed = self.planner.records().earlier(&self.committed, |_| true);
         assert_eq!(listed, [(key.clone(), cause)].into());
         let record = self.record(key).unwrap();
-        let causes: Vec<_> = record.causes.iter().map(|one| one.cause).collect();
+        let causes: Vec<_> = record.causes.iter().map(|found| found.cause).collect();
         assert_eq!(causes, [cause]);
         assert!(record.summary().starts_with(summary), "{record:?}");
     }
@@ -136,7 +136,7 @@ fn a_pinned_object_that_becomes_invalid_has_both_causes() {
     let (mut leader, _) = pinned(5);
     leader.receive(vec![rejection(&shop_key())]);
     let record = leader.0.record(&shop_key()).unwrap();
-    let causes: Vec<_> = record.causes.iter().map(|one| one.cause).collect();
+    let causes: Vec<_> = record.causes.iter().map(|found| found.cause).collect();
     assert_eq!(causes, [Cause::Pinned, Cause::LastValid]);
     assert_eq!(
         record.generations(),
@@ -262,13 +262,13 @@ fn an_unread_route_has_its_stored_version_in_a_folder_and_its_rules_in_a_cluster
 #[test]
 fn a_route_whose_file_breaks_has_a_record_without_a_restart() {
     let Leader(mut world, ..) = Leader::at_level(5, &[]);
-    world.planner.set_outdated(&Unread {
-        outdated: std::sync::Arc::new([shop_key()].into()),
+    world.planner.set_in_broken_files(&Unread {
+        in_broken_files: std::sync::Arc::new([shop_key()].into()),
         ..Unread::any()
     });
     let summary = "generation 5 is served. Unread: its file cannot be read";
     world.assert_record(&shop_key(), Cause::Unread, summary);
-    world.planner.set_outdated(&Unread::default());
+    world.planner.set_in_broken_files(&Unread::default());
     assert_eq!(world.record(&shop_key()), None);
 }
 

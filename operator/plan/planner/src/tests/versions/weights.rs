@@ -111,3 +111,22 @@ fn a_rollback_keeps_its_weights() {
     leader.apply(&split("/old", 0, 9));
     assert_eq!(leader.weights(), r#"Prefix("/old") [6, 4] ["Pinned"]"#);
 }
+
+#[test]
+fn the_failures_of_a_queued_edit_outlast_new_weights() {
+    let mut leader = Leader::new(&[&split("/old", 6, 1), STAGED]);
+    leader.apply(&split("/new", 6, 1));
+    for weight in [2, 4, 6] {
+        leader.observe_after(2, 4, 4);
+        // The first weights interrupt the stage, and the second ones arrive before the next.
+        let world = &mut leader.0;
+        let change = world.plan(events(&split("/new", 6, weight)));
+        world.commit(change.plan);
+        while let Some(step) = world.next_step() {
+            world.commit(step.plan);
+        }
+        leader.apply(&split("/new", 6, weight + 1));
+        leader.receive(Vec::new());
+    }
+    assert_eq!(leader.weights(), r#"Prefix("/old") [6, 7] ["Reverted"]"#);
+}
