@@ -10,7 +10,9 @@ use crate::features::{
 };
 use crate::history::{History, Step};
 use crate::known::{STAGED, UNDO, check, ingress, on, plain, policy, route};
-use crate::manifests::{Extra, Field, FilterAction, INGRESS_HOST, Manifest, Policy};
+use crate::manifests::{
+    Extra, Field, FilterAction, INGRESS_HOST, INGRESS_WILDCARD, Ingress, Manifest, Policy,
+};
 
 fn filter(spec: &'static str) -> Manifest {
     Manifest::Filter(FilterAction::Feature(spec))
@@ -271,4 +273,36 @@ fn a_guest_does_not_end_a_stage_with_a_mistake() {
     history.take(&history.deletion_of_object(&api::Kind::HttpRoute.object("visitor", "guest")));
     let holds = history.leader.planner.versions().holds();
     assert!(holds.is_held(&api::Kind::HttpRoute.object("team", "z")));
+}
+
+#[test]
+fn a_pin_ends_if_a_listener_of_its_namespace_takes_the_requests_of_a_guest() {
+    let guest = Step::Apply(Manifest::Guest {
+        host: None,
+        path: "/",
+    });
+    let listener = Step::Apply(Manifest::OwnListener("wiki.test"));
+    let history = check(&[plain("a", "/"), undo(1), on("own", "a"), guest, listener]);
+    assert!(!history.leader.holds(Reason::Pinned));
+}
+
+#[test]
+fn a_queued_ingress_follows_its_host_from_a_wildcard_to_a_new_gateway() {
+    let apply = |name, host, path, annotation| {
+        Step::Apply(Manifest::Ingress(Ingress {
+            name,
+            host,
+            path,
+            backend: "v1",
+            annotation,
+        }))
+    };
+    let root = ("app-root", "/billing");
+    check(&[
+        apply("i", INGRESS_WILDCARD, "/", root),
+        STAGED,
+        plain("a", "/"),
+        apply("i", INGRESS_HOST, "/", root),
+        apply("j", INGRESS_HOST, "/admin", ("proxy-body-size", "1k")),
+    ]);
 }

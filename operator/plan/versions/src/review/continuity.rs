@@ -130,12 +130,10 @@ impl Comparer<'_> {
             let cause = candidates.iter().find(|key| match self.holds.of(key) {
                 // The live version of a pinned object is known to be bad, so only an outage is worse.
                 Some(Hold::Pinned(_)) => {
-                    let mut routes = committed.route().into_iter().chain(mixture.route());
-                    let is_in_namespace =
-                        routes.all(|route| route.namespace.as_str() == key.namespace.as_str());
+                    let is_its_namespace = |namespace: &str| namespace == key.namespace.as_str();
                     is_outage
                         && may_end_pin(key)
-                        && (is_in_namespace || self.is_filter_of_listener(key, difference))
+                        && self.is_change_of(is_its_namespace, key, committed, difference)
                 }
                 Some(Hold::Queued | Hold::Trial) => {
                     is_own(key) || is_outage && !has_mistake.contains(key)
@@ -150,12 +148,23 @@ impl Comparer<'_> {
 
     /// Whether the tenant of an object, or that of the Gateway, has taken a request from its route.
     fn is_own_change(&self, key: &ObjectKey, committed: &Outcome, difference: &Difference) -> bool {
-        let (mixture, gateway) = (&difference.after, &difference.request.gateway);
         let tenants = [
             self.context.tenant_of(key),
-            self.context.translation.tenant(gateway),
+            self.context.translation.tenant(&difference.request.gateway),
         ];
         let is_own = |namespace: &str| tenants.contains(&self.context.index.tenant_of(namespace));
+        self.is_change_of(is_own, key, committed, difference)
+    }
+
+    /// Whether the routes or the listeners of some namespaces have taken a request from its route.
+    fn is_change_of(
+        &self,
+        is_own: impl Fn(&str) -> bool,
+        key: &ObjectKey,
+        committed: &Outcome,
+        difference: &Difference,
+    ) -> bool {
+        let mixture = &difference.after;
         let mut routes = committed.route().into_iter().chain(mixture.route());
         let mut listeners = committed.listener.iter().chain(&mixture.listener);
         let has_other_listener = committed.listener != mixture.listener

@@ -130,6 +130,10 @@ impl Review {
                     gone.insert(gateway);
                 }
             }
+            // A new member of a shared address takes its hosts from a wildcard, and replaces no entry.
+            self.may_have_lost_requests |= is_watched
+                && context.committed.gateway(gateway).is_none()
+                && context.translation.sharing(gateway).is_some();
             self.note_entries(context, gateway, change, is_watched, &is_remembered);
             self.note_rules(change);
         }
