@@ -9,8 +9,6 @@ use operator_objects::spec::Event;
 use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
-use crate::stages::NewTrial;
-
 /// Something that has happened to a leader. Inputs can come in any order: after objects have
 /// changed without an update, events only lead to [`FollowUp::Reconcile`], and no step is taken.
 #[derive(Debug)]
@@ -75,8 +73,7 @@ pub struct Update {
     pub unreferenced: BTreeSet<FactKey>,
     /// The specs, pins, stages and fallbacks that must be in the same revision as the entries.
     pub(crate) delta: Delta,
-    /// The trial of the entries. The other shards must not get them.
-    pub(crate) trial: Option<NewTrial>,
+
     /// The effects that are not part of the plan.
     pub outcome: Outcome,
 }

@@ -101,10 +101,8 @@ impl Versions {
         plan.specs.append(&mut update.delta.specs);
         plan.facts.ops.append(&mut update.delta.facts.ops);
         plan.origin.tenants.append(&mut update.delta.origin.tenants);
-        if let Some(trial) = update.trial.take() {
-            self.leader
-                .assign_canaries(&mut self.store, committed, trial, plan, shards_of);
-        }
+        self.leader
+            .assign_canaries(&mut self.store, committed, plan, shards_of);
     }
 
     /// Stores the first objects without translating them.

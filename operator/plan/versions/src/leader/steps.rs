@@ -152,7 +152,7 @@ impl Leader {
             stage.trial.interrupt("another object cannot wait");
         }
         name_tried_objects(&mut update, switches, "stage: started");
-        (update.trial, update.outcome.description) = (Some(stage), "stage");
+        (self.new_trial, update.outcome.description) = (Some(stage), "stage");
         update
     }
 
@@ -160,10 +160,12 @@ impl Leader {
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
-        stage: NewTrial,
         plan: &mut Delta,
         shards_of: ShardsOf<'_, '_>,
     ) {
+        let Some(stage) = self.new_trial.take() else {
+            return;
+        };
         let context = Context::new(committed, store, self.clock);
         self.stages
             .begin(context, &mut self.holds, stage, plan, shards_of);
