@@ -758,3 +758,43 @@ fn a_plan_knows_the_filter_behind_a_typo_and_the_other_routes_of_a_selector() {
     assert_has(&unlabelled, "requestBody");
     assert!(!unlabelled.contains("has the labels"), "{unlabelled}");
 }
+
+#[test]
+fn new_weights_reach_all_shards_while_another_edit_waits() {
+    let routes = |v1: u32, more: &str| {
+        let backends = format!(
+            "{{name: v1, port: 80, weight: {v1}}}, {{name: v2, port: 80, weight: {}}}",
+            1 - v1
+        );
+        let split = route("shop/a", &format!("backendRefs: [{backends}]{more}"));
+        [split, route("blog/b", V1), route("other/c", V1)].concat()
+    };
+    let mistake = "}, {matches: [{path: {value: /new}}], backendRefs: [{name: missing, port: 80}]";
+    let site = Site::start("Staged", &routes(0, ""), "");
+    site.wait_for_answers("v2 v1 v1");
+    site.write(&routes(0, mistake));
+    site.wait_for_output("rollout", "No shard serves this version");
+    let plan = site.run(&format!("plan -f {}", site.draft(&routes(1, mistake))));
+    assert_has(
+        &plan.unwrap_or_else(|text| text),
+        "This edit changes only weights",
+    );
+    site.write(&routes(1, mistake));
+    site.wait_for_answers("v1 v1 v1");
+    site.wait_for_output("rollout", "generation 1 is served; the newest is 3");
+}
+
+#[test]
+fn the_routes_of_a_file_that_breaks_have_a_record_until_it_is_repaired() {
+    let site = Site::start("Direct", &three_routes(V1), "");
+    site.write("kind: [\n");
+    assert_eq!(
+        record_of(&site, "earlier", "b")["causes"][0]["cause"],
+        "Unread"
+    );
+    site.wait_for_answers("v1 v1 v1");
+    site.write(&three_routes(V1));
+    wait_for("no earlier version", || {
+        (site.json("rollout")["earlierTotal"] == 0).then_some(())
+    });
+}
