@@ -306,3 +306,19 @@ fn a_queued_ingress_follows_its_host_from_a_wildcard_to_a_new_gateway() {
         apply("j", INGRESS_HOST, "/admin", ("proxy-body-size", "1k")),
     ]);
 }
+
+#[test]
+fn a_harmless_mistake_does_not_hide_the_restriction_of_an_equal_match() {
+    let rules = [
+        ("/", "v1", Extra::Authorizer),
+        ("/", "v1", Extra::RouteFilter),
+    ];
+    let edit = route("a", &rules);
+    check(&[plain("a", "/"), Step::ApplyInBatch(edit.clone())]);
+    check(&[
+        plain("a", "/"),
+        Step::Apply(filter(BROKEN_HEADER)),
+        STAGED,
+        Step::Apply(edit),
+    ]);
+}
