@@ -97,6 +97,14 @@ impl Areas {
         }
     }
 
+    /// Returns these areas, which now also [select](Self::selects) the rules for longer paths.
+    #[must_use]
+    pub fn with_longer_paths(mut self) -> Self {
+        let ranks = self.paths.values_mut().flat_map(BTreeMap::values_mut);
+        ranks.for_each(|rank| *rank = Rank::Unknown);
+        self
+    }
+
     fn add_rule(&mut self, rule: &GatewayEntry) {
         for host in hosts(rule) {
             for (path, is_literal) in paths(rule) {

@@ -118,6 +118,12 @@ impl ReplacedEntries {
         }
     }
 
+    /// Whether the changes include a listener of a Gateway.
+    pub fn has_listener_of(&self, gateway: &GatewayKey) -> bool {
+        let mut own = self.all.iter().filter(|old| old.gateway == *gateway);
+        own.any(|old| matches!(old.key, GatewayEntryKey::Listener(_)))
+    }
+
     /// The requests that the changes can affect.
     pub fn areas(&self) -> BTreeMap<&GatewayKey, Areas> {
         let mut all = BTreeMap::<_, Areas>::new();

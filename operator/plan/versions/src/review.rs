@@ -71,6 +71,7 @@ pub(crate) struct Comparer<'a> {
     pub(crate) context: Context<'a>,
     pub(crate) holds: &'a Holds,
     footprints: &'a Footprints,
+    replaced: &'a ReplacedEntries,
 }
 
 impl Review {
@@ -79,6 +80,7 @@ impl Review {
             context,
             holds,
             footprints: &self.footprints,
+            replaced: &self.replaced,
         }
     }
 

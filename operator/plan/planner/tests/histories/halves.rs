@@ -322,3 +322,19 @@ fn a_harmless_mistake_does_not_hide_the_restriction_of_an_equal_match() {
         Step::Apply(edit),
     ]);
 }
+
+#[test]
+fn the_route_of_a_guest_follows_its_listener_that_takes_one_path_from_another_route() {
+    let Manifest::Route(mut exact) = route("a", &[("=/admin/x", "v1", Extra::None)]) else {
+        unreachable!()
+    };
+    exact.host = Some("*.test");
+    check(&[
+        Step::Apply(Manifest::Route(exact)),
+        Step::ApplyInBatch(Manifest::Guest {
+            host: Some("*.test"),
+            path: "/",
+        }),
+        Step::Apply(Manifest::GuestListener("*.test")),
+    ]);
+}

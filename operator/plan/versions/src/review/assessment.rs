@@ -239,7 +239,14 @@ impl Comparer<'_> {
                 }
             }
             let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects.len();
-            let (neighbours, is_complete) = self.neighbours(&gateway, &areas, &copies, routes_max);
+            let (mut neighbours, is_complete) =
+                self.neighbours(&gateway, &areas, &copies, routes_max);
+            // A new listener can have taken the requests of a rule that would otherwise win. Only the
+            // second rule needs these, so the limit does not make a restriction unknown.
+            if self.replaced.has_listener_of(&gateway) {
+                let areas = areas.with_longer_paths();
+                neighbours.extend(self.neighbours(&gateway, &areas, &copies, routes_max).0);
+            }
             for entries in states
                 .iter_mut()
                 .filter_map(|state| state.get_mut(&gateway))
