@@ -21,6 +21,7 @@ mod continuity;
 mod example;
 mod excerpt;
 mod guard;
+mod hidden;
 mod inputs;
 mod loss;
 mod members;

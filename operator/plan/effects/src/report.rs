@@ -36,7 +36,7 @@ impl Change<'_> {
             is_visible: &is_visible,
             ..Subject::new(self.states[0], self.states[1])
         }
-        .compare();
+        .compare_edit();
         let (mut plan, view) = (Plan::default(), View(scope));
         let concerns_user = |difference: &&Difference| {
             difference

@@ -167,7 +167,7 @@ fn violations(
         third: Some(&committed),
         ..Subject::new(&live, &mixture)
     }
-    .compare();
+    .compare_with_live();
 
     let held: BTreeSet<_> = waiting.keys().copied().cloned().collect();
     let mut found = BTreeMap::new();

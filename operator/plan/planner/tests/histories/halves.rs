@@ -338,3 +338,16 @@ fn the_route_of_a_guest_follows_its_listener_that_takes_one_path_from_another_ro
         Step::Apply(Manifest::GuestListener("*.test")),
     ]);
 }
+
+#[test]
+fn a_plan_reports_the_loss_of_a_redirect_that_an_invalid_match_has_hidden() {
+    let rules = [
+        ("/", "v1", Extra::BadExpression),
+        ("/admin", "v1", Extra::Filter(REDIRECT)),
+    ];
+    check(&[
+        Step::Apply(route("a", &rules)),
+        policy("HTTPRoute/a", Field::BodyLimit),
+        plain("a", "/"),
+    ]);
+}

@@ -10,7 +10,7 @@ use crate::shard::{Answer, Request};
 /// A request that the change opens, or gives another backend, although the plan does not say so.
 pub(crate) fn unreported(before: &References, after: &References) -> Option<Request> {
     let comparison =
-        std::cell::LazyCell::new(|| Subject::new(&before.state, &after.state).compare());
+        std::cell::LazyCell::new(|| Subject::new(&before.state, &after.state).compare_edit());
     let mut requests = before.written.iter();
     let unreported = requests.find(|(request, old)| {
         let new = &after.written[request];

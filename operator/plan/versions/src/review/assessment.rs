@@ -7,8 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey};
-use api_snapshot::config::{Filter, RuleSpec};
-use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, reach};
+use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
 use operator_last_good::committed::{Spec, decode_stored};
 use operator_neighbourhood::{Neighbourhood, Replacements};
@@ -49,16 +48,7 @@ impl Assessment {
             third,
             ..Subject::new(before, after)
         }
-        .compare();
-        if let Some(certain) = without_hiding_mistakes(before) {
-            let further = Subject::new(&certain, after)
-                .compare()
-                .differences
-                .into_iter();
-            comparison
-                .differences
-                .extend(further.filter(|difference| !difference.losses.is_empty()));
-        }
+        .compare_with_live();
         let none = Entries::new();
         comparison
             .unknown
@@ -95,39 +85,6 @@ pub(super) fn active_entries(
             (!is_rule || areas.selects(&entry)).then_some((key, entry))
         });
     near.collect()
-}
-
-/// A mistake can give a rule more requests than its author has meant, and so hide the restrictions
-/// of the rules behind it: an invalid match is widened, and a filter that cannot run puts its rule
-/// before those with equal matches. `None` without such rules.
-fn without_hiding_mistakes(state: &State) -> Option<State> {
-    // The conditions of gRPC refer to the positions of matches.
-    let is_widened = |rule: &RuleSpec| !rule.widened.is_empty() && rule.grpc.is_empty();
-    let fails_harmlessly = |rule: &RuleSpec| {
-        let mut pairs = rule.filters.windows(2);
-        pairs.any(|pair| matches!(pair[0], Filter::Fail(_)) && pair[1] == Filter::HARMLESS_MISTAKE)
-    };
-    state.values().flat_map(Entries::values).find(
-        |entry| matches!(entry, GatewayEntry::Rule(rule) if is_widened(rule) || fails_harmlessly(rule)),
-    )?;
-    let mut certain = state.clone();
-    for entries in certain.values_mut() {
-        entries.retain(|_, entry| match entry {
-            GatewayEntry::Rule(rule) if is_widened(rule) => {
-                for position in std::mem::take(&mut rule.widened).into_iter().rev() {
-                    rule.matches.remove(position.into());
-                }
-                !rule.matches.is_empty()
-            }
-            GatewayEntry::Rule(rule) if fails_harmlessly(rule) => {
-                rule.filters
-                    .retain(|filter| !matches!(filter, Filter::Fail(_)));
-                true
-            }
-            _ => true,
-        });
-    }
-    Some(certain)
 }
 
 impl Comparer<'_> {
