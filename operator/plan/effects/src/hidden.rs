@@ -5,6 +5,11 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
 use crate::{Comparison, Difference, Entries, State, Subject};
 
+/// The table puts a rule with this filter before those with equal matches.
+const PRECEDING_FAILURE: Filter = Filter::Fail(500);
+/// A rule with this filter keeps its rank.
+const PLAIN_FAILURE: Filter = Filter::Fail(503);
+
 impl Subject<'_> {
     /// Compares the live objects, which are `before`, with a mixture. It includes all hidden losses.
     pub fn compare_with_live(self) -> Comparison {
@@ -58,7 +63,7 @@ fn without_hiding_mistakes(state: &State) -> Option<State> {
     let is_widened = |rule: &RuleSpec| !rule.widened.is_empty() && rule.grpc.is_empty();
     let fails_harmlessly = |rule: &RuleSpec| {
         let mut pairs = rule.filters.windows(2);
-        pairs.any(|pair| matches!(pair[0], Filter::Fail(_)) && pair[1] == Filter::HARMLESS_MISTAKE)
+        pairs.any(|pair| pair == [PRECEDING_FAILURE, Filter::HARMLESS_MISTAKE])
     };
     state.values().flat_map(Entries::values).find(
         |entry| matches!(entry, GatewayEntry::Rule(rule) if is_widened(rule) || fails_harmlessly(rule)),
@@ -73,8 +78,11 @@ fn without_hiding_mistakes(state: &State) -> Option<State> {
                 !rule.matches.is_empty()
             }
             GatewayEntry::Rule(rule) if fails_harmlessly(rule) => {
-                rule.filters
-                    .retain(|filter| !matches!(filter, Filter::Fail(_)));
+                for filter in &mut rule.filters {
+                    if *filter == PRECEDING_FAILURE {
+                        *filter = PLAIN_FAILURE;
+                    }
+                }
                 true
             }
             _ => true,
