@@ -781,7 +781,11 @@ fn new_weights_reach_all_shards_while_another_edit_waits() {
     );
     site.write(&routes(1, mistake));
     site.wait_for_answers("v1 v1 v1");
-    site.wait_for_output("rollout", "generation 1 is served; the newest is 3");
+    let record = record_of(&site, "earlier", "a");
+    assert_eq!(
+        [&record["servedGeneration"], &record["newestGeneration"]],
+        [1, 3]
+    );
 }
 
 #[test]
