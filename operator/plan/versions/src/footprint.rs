@@ -40,6 +40,8 @@ pub(crate) struct Footprints {
     restricted_by_reference: Multimap<ObjectKey, ObjectKey>,
     /// The policies on a GatewayClass or a Tenant.
     above_gateways: BTreeSet<ObjectKey>,
+    /// The policies and the RouteFilters. They have no requests of their own.
+    without_areas: BTreeSet<ObjectKey>,
 }
 
 impl Footprint {
@@ -219,6 +221,13 @@ impl Footprints {
         self.referring_to(&gateway_object(gateway)).chain(inherited)
     }
 
+    /// The policies and the RouteFilters.
+    pub(crate) fn without_areas(&self) -> impl Iterator<Item = (&ObjectKey, &Footprint)> {
+        self.without_areas
+            .iter()
+            .filter_map(|key| self.all.get_key_value(key))
+    }
+
     /// The Ingresses with a host in some areas, on whichever Gateway. Cost: O(held Ingresses).
     pub(crate) fn ingresses_in<'a>(
         &'a self,
@@ -234,6 +243,9 @@ impl Footprints {
     pub(crate) fn set(&mut self, key: &ObjectKey, new: Option<Footprint>) {
         let old = self.all.remove(key);
         self.above_gateways.remove(key);
+        self.without_areas.remove(key);
+        let has_no_areas = new.as_ref().is_some_and(|new| new.areas.is_empty());
+        self.without_areas.extend(has_no_areas.then(|| key.clone()));
         let is_above = |new: &Footprint| {
             new.of_kind(Kind::GatewayClass)
                 .chain(new.of_kind(Kind::Tenant))

@@ -351,3 +351,37 @@ fn a_plan_reports_the_loss_of_a_redirect_that_an_invalid_match_has_hidden() {
         plain("a", "/"),
     ]);
 }
+
+/// A route for a host, with one rule.
+fn for_host(
+    name: &'static str,
+    host: &'static str,
+    rule: (&'static str, &'static str, Extra),
+) -> Step {
+    let Manifest::Route(mut route) = route(name, &[rule]) else {
+        unreachable!()
+    };
+    route.host = Some(host);
+    Step::Apply(Manifest::Route(route))
+}
+
+#[test]
+fn a_held_policy_is_reviewed_when_its_route_gets_the_requests_of_another_one() {
+    check(&[
+        for_host("b", "shop.test", ("/", "v1", Extra::Authorizer)),
+        for_host("a", "shop.test", ("/", "v1", Extra::None)),
+        policy("HTTPRoute/a", Field::BodyLimit),
+        undo(1),
+        on("office", "b"),
+    ]);
+}
+
+#[test]
+fn a_held_route_filter_is_reviewed_when_its_route_gets_the_requests_of_another_one() {
+    check(&[
+        for_host("b", "*.test", ("/", "v1", Extra::None)),
+        Step::ApplyInBatch(Manifest::Filter(FilterAction::LimitBody)),
+        Step::Apply(filtered("v1")),
+        plain("b", "/"),
+    ]);
+}

@@ -115,6 +115,7 @@ impl Review {
         };
         let mut gone = BTreeSet::new();
         for (gateway, change) in &translated.changes.gateways {
+            self.note_successors(context, gateway, change);
             let is_watched =
                 self.footprints.near(gateway).next().is_some() || !self.marked.is_empty();
             if change.removed && is_remembered(&GatewayEntryKey::Gateway) {
@@ -192,6 +193,50 @@ impl Review {
                     && (footprint.areas.is_empty() || areas.overlaps(&footprint.areas))
         });
         self.marked.extend(near.map(|(key, _)| key.clone()));
+    }
+
+    /// Marks the held policies and RouteFilters of the unchanged routes that can get the requests of
+    /// replaced rules and listeners. Cost: O(the routes of these held objects).
+    fn note_successors(
+        &mut self,
+        context: Context<'_>,
+        gateway: &GatewayKey,
+        change: &GatewayChange,
+    ) {
+        let held = self.footprints.without_areas().next();
+        let Some(chain) = held.and_then(|_| context.committed.whole(gateway)) else {
+            return;
+        };
+        let mut vacated = Areas::default();
+        for (key, _) in &change.ops {
+            match chain
+                .tip_value(&encode(key))
+                .and_then(|old| decode("entry", old).ok())
+            {
+                Some(GatewayEntry::Listener(old)) => {
+                    vacated.add_place(old.hostname.as_deref(), "/");
+                }
+                Some(old @ (GatewayEntry::Rule(_) | GatewayEntry::StreamRule(_))) => {
+                    vacated.add(&old);
+                }
+                _ => {}
+            }
+        }
+        if vacated.is_empty() {
+            return;
+        }
+        for (key, footprint) in self.footprints.without_areas() {
+            let used = footprint.of_kind(Kind::Service).chain([key]);
+            let users = used.flat_map(|used| context.index.dependents(used, None));
+            let targets = footprint.references.iter().filter_map(RouteKey::of);
+            let mut routes = targets.chain(users.filter_map(|user| RouteKey::of(&user)));
+            if routes.any(|route| {
+                let mut rules = context.translation.rules_of_route(gateway, &route);
+                rules.any(|rule| vacated.selects(&rule))
+            }) {
+                self.marked.insert(key.clone());
+            }
+        }
     }
 
     /// Marks the held policies, RouteFilters and BackendPolicies of changed rules. Their footprints
