@@ -22,11 +22,12 @@ impl Translation {
         }
         let mut known = BTreeMap::new();
         let mut is_at_risk = |key: &GatewayKey| {
-            // A comparison finds the exemptions itself, also those of routes that this translation lacks.
+            // A comparison finds the exemptions and the guests itself, also those that this translation lacks.
+            let is_for_comparison = self.settings.keeps_dropped_rules;
             let decide = || {
                 self.gateways.get(key).is_some_and(|gateway| {
-                    can_lose_restriction(&gateway.policies, self.settings.keeps_dropped_rules)
-                        || restricts_some_tenants(&gateway.policies)
+                    can_lose_restriction(&gateway.policies, is_for_comparison)
+                        || restricts_some_tenants(&gateway.policies, is_for_comparison)
                 })
             };
             *known.entry(key.clone()).or_insert_with(decide)
@@ -73,16 +74,15 @@ fn can_lose_restriction(policies: &GatewayPolicies, assumes_exemptions: bool) ->
 }
 
 /// Whether a Gateway has guests, and a policy of a Tenant restricts only that tenant's routes.
-fn restricts_some_tenants(policies: &GatewayPolicies) -> bool {
+fn restricts_some_tenants(policies: &GatewayPolicies, assumes_guests: bool) -> bool {
     let mut of_tenants = policies.attached().filter(|attached| {
         matches!(
             attached.target,
             PolicyTarget::Tenant(_) | PolicyTarget::Guest(..)
         )
     });
-    policies
-        .attached()
-        .any(|attached| attached.target.guest().is_some())
+    let mut all = policies.attached();
+    (assumes_guests || all.any(|attached| attached.target.guest().is_some()))
         && of_tenants.any(|attached| attached.content.fields.iter().any(refuses_requests))
 }
 

@@ -385,3 +385,20 @@ fn a_held_route_filter_is_reviewed_when_its_route_gets_the_requests_of_another_o
         plain("b", "/"),
     ]);
 }
+
+#[test]
+fn no_rollback_gives_a_guest_the_requests_of_a_dropped_rule_that_a_tenant_restricts() {
+    let limit = r#"{"requestBody": {"maxSize": "1Ki"}, "strategy": "Additive"}"#;
+    check(&[
+        Step::Apply(Manifest::Guest {
+            host: Some("*.test"),
+            path: "/admin",
+        }),
+        policy(
+            "Tenant/team",
+            Field::Feature(api::Kind::TrafficPolicy, limit),
+        ),
+        for_host("a", "*.test", ("/", "v1", Extra::BadExpression)),
+        undo(1),
+    ]);
+}
