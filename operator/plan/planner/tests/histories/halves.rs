@@ -402,3 +402,18 @@ fn no_rollback_gives_a_guest_the_requests_of_a_dropped_rule_that_a_tenant_restri
         undo(1),
     ]);
 }
+
+#[test]
+fn a_rule_behind_a_dropped_one_gets_its_route_filter_from_a_batch() {
+    let rules = [
+        ("/admin", "v1", Extra::BadExpression),
+        ("/admin", "v1", Extra::RouteFilter),
+    ];
+    check(&[
+        policy("HTTPRoute/a", Field::Allowlist),
+        Step::Apply(route("a", &rules)),
+        Step::ApplyInBatch(Manifest::Filter(FilterAction::LimitBody)),
+        for_host("b", "shop.test", ("/", "v1", Extra::None)),
+        Step::Rename(0, "b"),
+    ]);
+}

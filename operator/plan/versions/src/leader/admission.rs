@@ -61,7 +61,6 @@ impl Leader {
                     let is_recreated = meta.stored.0.is_some()
                         && deleted.remove(&key)
                         && !self.holds.contains(&key);
-
                     !is_recreated
                         && self.update_hold(context, &key, meta.stored.0.clone(), author(meta))
                 }

@@ -221,7 +221,7 @@ impl Comparer<'_> {
         let routes = live.route().into_iter().chain(failing);
         // A rule or a listener that is served already can name a RouteFilter that still waits.
         let filters = of_kind(Kind::RouteFilter).filter(|filter| {
-            interruption == Interruption::Unserved
+            !mixture.is_served()
                 && index
                     .route_filter(filter)
                     .is_none_or(|served| served.mistake.is_some())
