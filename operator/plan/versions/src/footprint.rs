@@ -169,6 +169,18 @@ impl Footprint {
         }
     }
 
+    /// The routes that a policy targets, and those that use its Services or the object `key` itself.
+    pub(crate) fn routes<'a>(
+        &'a self,
+        context: Context<'a>,
+        key: &'a ObjectKey,
+    ) -> impl Iterator<Item = RouteKey> + 'a {
+        let used = self.of_kind(Kind::Service).chain([key]);
+        let users = used.flat_map(move |used| context.index.dependents(used, None));
+        let targets = self.references.iter().filter_map(RouteKey::of);
+        targets.chain(users.filter_map(|user| RouteKey::of(&user)))
+    }
+
     pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = &ObjectKey> {
         self.references
             .iter()

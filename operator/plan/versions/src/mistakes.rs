@@ -46,7 +46,9 @@ pub(crate) fn new_in<'a>(
         let message = missing_service(context, key, &live).or_else(|| {
             let tried = tried.as_ref()?;
             let in_status = first_new(context.translation, &tried.translation, key);
-            in_status.or_else(|| tried.index.route_filter(key)?.mistake.clone())
+            in_status
+                .or_else(|| tried.index.route_filter(key)?.mistake.clone())
+                .or_else(|| failed_user(context, holds, &tried.translation, key))
         })?;
         Some((key.clone(), format!("{key}: {message}")))
     });
@@ -73,6 +75,31 @@ fn first_new(served: &Translation, tried: &Translation, key: &ObjectKey) -> Opti
             .is_none()
     });
     new.map(|new| new.problem.to_string())
+}
+
+/// A valid RouteFilter can still fail the requests of a served listener or rule, for example
+/// because a listener runs only some kinds of filter.
+fn failed_user(
+    context: Context<'_>,
+    holds: &Holds,
+    tried: &Translation,
+    filter: &ObjectKey,
+) -> Option<String> {
+    context.index.route_filter(filter)?;
+    let users = context.index.dependents(filter, None);
+    users
+        .filter(|user| !holds.contains(user) && failed_filter(context.translation, user).is_none())
+        .find_map(|user| Some(format!("{user}: {}", failed_filter(tried, &user)?.message)))
+}
+
+fn failed_filter<'a>(translation: &'a Translation, user: &ObjectKey) -> Option<&'a Condition> {
+    let reasons = [
+        Reason::InvalidFilter,
+        Reason::InvalidListenerFilter,
+        Reason::InvalidListenerFilterRef,
+    ];
+    let mut conditions = translation.status(user)?.conditions().into_iter();
+    conditions.find(|condition| reasons.contains(&condition.reason))
 }
 
 /// Reads the spec, because an Ingress has no condition that names a missing Service.

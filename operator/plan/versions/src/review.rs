@@ -116,7 +116,7 @@ impl Review {
         &mut self,
         context: Context<'_>,
         holds: &mut Holds,
-        translated: &Update,
+        update: &Update,
         occasion: Occasion,
     ) {
         if occasion == Occasion::Reconciliation {
@@ -127,7 +127,7 @@ impl Review {
             self.may_have_lost_requests = true;
         }
         self.replaced.begin_commit(context.clock.now);
-        self.note_changes(context, holds, translated, occasion);
+        self.note_changes(context, holds, update, occasion);
     }
 
     /// The objects whose earlier versions must end first. After their end, another round can find
@@ -137,12 +137,12 @@ impl Review {
         context: Context<'_>,
         holds: &mut Holds,
         stages: &Stages,
-        translated: &Update,
+        update: &Update,
         occasion: Occasion,
     ) -> Violations {
         let revived = self
             .comparer(context, holds)
-            .unprotected_revivals(translated, occasion);
+            .unprotected_revivals(update, occasion);
         let unchecked = || Violation::LostRestriction("the last check of clients".into());
         let mut found: Violations = revived.into_iter().map(|key| (key, unchecked())).collect();
         let subjects = self.subjects(context, holds);

@@ -417,3 +417,32 @@ fn a_rule_behind_a_dropped_one_gets_its_route_filter_from_a_batch() {
         Step::Rename(0, "b"),
     ]);
 }
+
+#[test]
+fn a_route_filter_that_its_listener_cannot_run_reaches_no_canary() {
+    let office = Step::Apply(Manifest::Office {
+        host: None,
+        has_filter: true,
+    });
+    let limit = Step::Apply(Manifest::Filter(FilterAction::LimitBody));
+    let before = [office, limit, on("office", "a"), STAGED];
+    let history = check(&[&before[..], &[Step::Apply(filter(HEADER))]].concat());
+    assert!(history.leader.holds(Reason::Staged));
+    assert_eq!(history.shards, check(&before).shards);
+}
+
+#[test]
+fn a_harmless_mistake_does_not_take_the_requests_of_a_guest() {
+    let history = check(&[
+        policy("HTTPRoute/a", Field::Allowlist),
+        Step::Apply(filter(HEADER)),
+        Step::Apply(Manifest::Guest {
+            host: Some("*.test"),
+            path: "/",
+        }),
+        for_host("a", "*.test", ("/", "v1", Extra::RouteFilter)),
+        STAGED,
+        Step::Apply(filter(BROKEN_HEADER)),
+    ]);
+    expect_backend(&history, "guest");
+}

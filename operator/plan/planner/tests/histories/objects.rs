@@ -13,7 +13,7 @@ use operator_objects::{Decoded, decode};
 use operator_planner::Planner;
 use serde_json::{Value, json};
 
-use crate::features::{HARMLESS_FILTERS, HEADER};
+use crate::features::{BROKEN_HEADER, HARMLESS_FILTERS, HEADER};
 use crate::leader::new_planner;
 use crate::manifests::{FilterAction, Manifest, fixed, settings};
 use crate::shard::{Answer, Answers, answers};
@@ -136,8 +136,20 @@ impl Objects {
         self.last_filter.is_none()
     }
 
+    /// Whether the RouteFilter is deleted, or broken and harmless. Its rules then win against equal
+    /// ones, because it could be a match on the body.
+    fn has_lost_filter(&self) -> bool {
+        match self.manifest(&Kind::RouteFilter.object("team", "filter")) {
+            Some(filter) => matches!(
+                filter,
+                Manifest::Filter(FilterAction::Feature(BROKEN_HEADER))
+            ),
+            None => !self.is_filter_unknown(),
+        }
+    }
+
     /// The corrected objects with the last version of the RouteFilter. One that can run replaces a
-    /// harmless or an unknown filter.
+    /// harmless or an unknown filter. None of those runs on a listener, so a listener has no filter.
     fn with_last_filter(&self) -> Vec<Event> {
         let restricting = self.last_filter.filter(
             |last| !matches!(last, FilterAction::Feature(spec) if HARMLESS_FILTERS.contains(spec)),
@@ -146,7 +158,14 @@ impl Objects {
             Manifest::Filter(restricting.unwrap_or(FilterAction::Feature(HEADER))).json(true);
         let own = key_of(&filter);
         let others = self.all.iter().filter(|(key, _)| **key != own);
-        let others = others.map(|(_, object)| object.corrected.clone());
+        let others = others.map(|(_, object)| match object.manifest {
+            Some(Manifest::Office { host, .. }) if restricting.is_none() => {
+                let has_filter = false;
+                let office = Manifest::Office { host, has_filter };
+                event(&office.json(true), object.created_at, 1)
+            }
+            _ => object.corrected.clone(),
+        });
         // A rule that mistypes the name means the same filter.
         let mut mistyped = filter.clone();
         mistyped["metadata"]["name"] = json!("fliter");
@@ -197,13 +216,15 @@ impl Objects {
             false => answers_of(&planner(|object| &object.corrected)),
         };
         let has_failure = meant.values().any(|answer| *answer == Answer::Failed);
-        let with_last_filter = if has_failure {
+        let has_lost_filter = self.has_lost_filter();
+        let with_last_filter = if has_failure || has_lost_filter {
             answers_of(&new_planner(self.with_last_filter()))
         } else {
             meant.clone()
         };
         References {
             with_last_filter,
+            has_lost_filter,
             written,
             meant,
             state,
@@ -217,6 +238,8 @@ pub(crate) struct References {
     pub(crate) meant: Answers,
     /// Like `meant`, but no request fails because the RouteFilter is missing, or broken and harmless.
     pub(crate) with_last_filter: Answers,
+    /// See [`Objects::has_lost_filter`].
+    pub(crate) has_lost_filter: bool,
     /// The entries that give the `written` answers.
     pub(crate) state: State,
 }

@@ -95,16 +95,16 @@ impl Review {
         &mut self,
         context: Context<'_>,
         holds: &mut Holds,
-        translated: &Update,
+        update: &Update,
         occasion: Occasion,
     ) {
         holds.submit_for_review(&mut self.marked);
-        let fallbacks = translated
+        let fallbacks = update
             .fallbacks
             .iter()
             .filter(|route| context.translation.falls_back(route));
         self.marked.extend(fallbacks.map(RouteKey::object));
-        self.note_ingresses_near(context, translated);
+        self.note_ingresses_near(context, update);
         // A stage, a Rollback and a reversal take requests away on purpose.
         let is_remembered = |key: &GatewayEntryKey| match (occasion, key) {
             (Occasion::Stage | Occasion::Reconciliation, _) => false,
@@ -114,8 +114,7 @@ impl Review {
             (Occasion::Step | Occasion::Events, _) => true,
         };
         let mut gone = BTreeSet::new();
-        for (gateway, change) in &translated.changes.gateways {
-            self.note_successors(context, gateway, change);
+        for (gateway, change) in &update.changes.gateways {
             let is_watched =
                 self.footprints.near(gateway).next().is_some() || !self.marked.is_empty();
             if change.removed && is_remembered(&GatewayEntryKey::Gateway) {
@@ -135,14 +134,14 @@ impl Review {
             self.may_have_lost_requests |= is_watched
                 && context.committed.gateway(gateway).is_none()
                 && context.translation.sharing(gateway).is_some();
-            self.note_entries(context, gateway, change, is_watched, &is_remembered);
-            self.note_rules(change);
+            let areas = self.note_entries(context, gateway, change, is_watched, &is_remembered);
+            self.mark_overlapping(context, gateway, &areas);
         }
         self.replaced.forget_gateways(&gone);
     }
 
-    /// Unless a Gateway `is_watched`, only those entries are decoded that a later change can
-    /// succeed.
+    /// Remembers the replaced entries, and returns the requests that the change can affect. While
+    /// no held object needs these, only those entries are decoded that a later change can succeed.
     fn note_entries(
         &mut self,
         context: Context<'_>,
@@ -150,8 +149,9 @@ impl Review {
         change: &GatewayChange,
         is_watched: bool,
         is_remembered: &dyn Fn(&GatewayEntryKey) -> bool,
-    ) {
+    ) -> Areas {
         let (committed, mut areas) = (context.committed, Areas::default());
+        let needs_areas = is_watched || self.footprints.without_areas().next().is_some();
         for (key, new) in &change.ops {
             let may_have_successor = match key {
                 GatewayEntryKey::Rule(route, _) => {
@@ -161,7 +161,7 @@ impl Review {
                 GatewayEntryKey::Listener(_) => committed.gateway(gateway).is_some(),
                 _ => false,
             } && is_remembered(key);
-            if !is_watched && !may_have_successor {
+            if !needs_areas && !may_have_successor {
                 continue;
             }
             let old = committed.whole(gateway).and_then(|chain| {
@@ -187,88 +187,37 @@ impl Review {
                 self.replaced.note(gateway, key, old, new.as_ref());
             }
         }
-        let near = self.footprints.near(gateway).filter(|(_, footprint)| {
-            change.removed
-                || !areas.is_empty()
-                    && (footprint.areas.is_empty() || areas.overlaps(&footprint.areas))
+        if change.removed {
+            Areas::everything()
+        } else {
+            areas
+        }
+    }
+
+    /// Marks the held objects that can affect some requests of a Gateway. Cost: O(the routes of the
+    /// held policies and RouteFilters).
+    fn mark_overlapping(&mut self, context: Context<'_>, gateway: &GatewayKey, areas: &Areas) {
+        if areas.is_empty() {
+            return;
+        }
+        let near = self.footprints.near(gateway);
+        let near = near.filter(|(_, footprint)| {
+            footprint.areas.is_empty() || areas.overlaps(&footprint.areas)
         });
-        self.marked.extend(near.map(|(key, _)| key.clone()));
-    }
-
-    /// Marks the held policies and RouteFilters of the unchanged routes that can get the requests of
-    /// replaced rules and listeners. Cost: O(the routes of these held objects).
-    fn note_successors(
-        &mut self,
-        context: Context<'_>,
-        gateway: &GatewayKey,
-        change: &GatewayChange,
-    ) {
-        let held = self.footprints.without_areas().next();
-        let Some(chain) = held.and_then(|_| context.committed.whole(gateway)) else {
-            return;
-        };
-        let mut vacated = Areas::default();
-        for (key, _) in &change.ops {
-            match chain
-                .tip_value(&encode(key))
-                .and_then(|old| decode("entry", old).ok())
-            {
-                Some(GatewayEntry::Listener(old)) => {
-                    vacated.add_place(old.hostname.as_deref(), "/");
-                }
-                Some(old @ (GatewayEntry::Rule(_) | GatewayEntry::StreamRule(_))) => {
-                    vacated.add(&old);
-                }
-                _ => {}
-            }
-        }
-        if vacated.is_empty() {
-            return;
-        }
-        for (key, footprint) in self.footprints.without_areas() {
-            let used = footprint.of_kind(Kind::Service).chain([key]);
-            let users = used.flat_map(|used| context.index.dependents(used, None));
-            let targets = footprint.references.iter().filter_map(RouteKey::of);
-            let mut routes = targets.chain(users.filter_map(|user| RouteKey::of(&user)));
-            if routes.any(|route| {
+        // A policy or a RouteFilter has the requests of its routes, on whichever Gateway.
+        let through_routes = self.footprints.without_areas().filter(|(key, footprint)| {
+            footprint.routes(context, key).any(|route| {
                 let mut rules = context.translation.rules_of_route(gateway, &route);
-                rules.any(|rule| vacated.selects(&rule))
-            }) {
-                self.marked.insert(key.clone());
-            }
-        }
-    }
-
-    /// Marks the held policies, RouteFilters and BackendPolicies of changed rules. Their footprints
-    /// have no Gateway, and a new listener can give a rule its first requests.
-    fn note_rules(&mut self, change: &GatewayChange) {
-        if self.footprints.is_empty() {
-            return;
-        }
-        let mut with_filters = BTreeSet::new();
-        for (key, entry) in &change.ops {
-            let GatewayEntryKey::Rule(route, _) = key else {
-                continue;
-            };
-            self.mark_referring(&route.object(), None);
-            for backend in entry.iter().flat_map(GatewayEntry::backends) {
-                self.mark_referring(&backend.object(), Some(Kind::BackendPolicy));
-            }
-            if matches!(entry, Some(GatewayEntry::Rule(rule)) if !rule.filters.is_empty()) {
-                with_filters.insert(&route.namespace);
-            }
-        }
-        for namespace in with_filters {
-            self.mark_referring(
-                &Kind::Namespace.object("", namespace),
-                Some(Kind::RouteFilter),
-            );
-        }
+                rules.any(|rule| areas.selects(&rule))
+            })
+        });
+        self.marked
+            .extend(near.chain(through_routes).map(|(key, _)| key.clone()));
     }
 
     /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address.
     /// One can get the requests of the other.
-    fn note_ingresses_near(&mut self, context: Context<'_>, translated: &Update) {
+    fn note_ingresses_near(&mut self, context: Context<'_>, update: &Update) {
         if self.footprints.is_empty()
             || self
                 .footprints
@@ -279,7 +228,7 @@ impl Review {
             return;
         }
         let mut areas = Areas::default();
-        for (gateway, change) in &translated.changes.gateways {
+        for (gateway, change) in &update.changes.gateways {
             if context.translation.sharing(gateway).is_none()
                 && committed_gateway(context.committed, gateway)
                     .is_none_or(|spec| spec.sharing.is_none())

@@ -19,11 +19,11 @@ impl Comparer<'_> {
     /// The revived objects that would lose their last check of clients, without `force`.
     pub(super) fn unprotected_revivals(
         &self,
-        translated: &Update,
+        update: &Update,
         occasion: Occasion,
     ) -> BTreeSet<ObjectKey> {
         let may_have_changed = |gateway: &GatewayKey| {
-            let mut ops = translated
+            let mut ops = update
                 .changes
                 .gateways
                 .get(gateway)
@@ -36,7 +36,7 @@ impl Comparer<'_> {
             return BTreeSet::new();
         }
         let is_needed = occasion == Occasion::Reconciliation
-            || translated.changes.gateways.keys().any(may_have_changed);
+            || update.changes.gateways.keys().any(may_have_changed);
         if !is_needed {
             return BTreeSet::new();
         }
