@@ -109,6 +109,9 @@ impl History {
         self.leader.commits.clear();
         self.perform(step);
         self.leader.settle();
+        if self.has_stored_live_version(&Kind::RouteFilter.object("team", "filter")) {
+            self.objects.note_stored_filter();
+        }
         let before = std::mem::replace(&mut self.references, self.objects.references());
         let unreported = plan::unreported(&before, &self.references);
         self.expect_none(unreported.into_iter(), "the plan misses a change", step);

@@ -25,6 +25,8 @@ pub(crate) struct Objects {
     writes: i64,
     /// The last version of the RouteFilter, also after its deletion.
     last_filter: Option<FilterAction>,
+    /// Its last version that the leader has stored.
+    stored_filter: Option<FilterAction>,
     /// Their translation is the largest part of a history, and many steps change no valid version.
     references: Option<Rc<References>>,
 }
@@ -110,6 +112,11 @@ impl Objects {
     pub(crate) fn delete(&mut self, key: &ObjectKey) -> Event {
         self.forget_references(key);
         self.all.remove(key);
+        if Kind::of(key) == Some(Kind::RouteFilter) {
+            // A version that has only waited is in no history.
+            self.last_filter = self.stored_filter.or(self.last_filter);
+        }
+
         Event::Delete(key.clone())
     }
 
@@ -129,6 +136,11 @@ impl Objects {
 
     pub(crate) fn manifest(&self, key: &ObjectKey) -> Option<&Manifest> {
         self.all.get(key)?.manifest.as_ref()
+    }
+
+    /// Notes that the live version of the RouteFilter, if any, does not wait.
+    pub(crate) fn note_stored_filter(&mut self) {
+        self.stored_filter = self.last_filter;
     }
 
     /// Whether the RouteFilter has never existed, so that it can be any restriction.
