@@ -2,7 +2,7 @@
 //! the live objects serve.
 
 use crate::guard::Guard;
-use crate::side::{Action, Failure, Outcome};
+use crate::side::{Action, Outcome};
 
 /// How a mixture of versions treats a request worse than the states between which it lies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,10 +18,10 @@ pub enum Interruption {
 impl Interruption {
     /// Compares the three outcomes of one request.
     pub fn of(committed: &Outcome, live: &Outcome, mixture: &Outcome) -> Option<Self> {
-        if !committed.is_served() || live.failure == Some(Failure::Mistake) {
+        if !committed.is_served() || !live.is_served() {
             return None;
         }
-        if live.is_served() && !mixture.is_served() {
+        if !mixture.is_served() {
             return Some(Self::Unserved);
         }
         let is_worse_than = |other: &Outcome| {
@@ -29,12 +29,8 @@ impl Interruption {
                 || other.has_backend() && !mixture.has_backend()
                 || mixture.has_invalid_reference && !other.has_invalid_reference
         };
-        let fails = !mixture.is_served();
-        let has_left_committed = fails || is_worse_than(committed);
-        // A live rule that fails can stand for a dropped one, which hides the rule that serves.
-        let is_closed = live.failure == Some(Failure::Closed);
-        let misses_live = (live.is_served() || is_closed) && (fails || is_worse_than(live));
-        if has_left_committed && misses_live {
+
+        if is_worse_than(committed) && is_worse_than(live) {
             return Some(Self::Diverted);
         }
         let changed: Vec<_> = committed.settings.differing(&live.settings).collect();

@@ -237,13 +237,14 @@ impl Review {
         let comparer = self.comparer(context, holds);
         let (mut found, mut interrupting) =
             (comparer.culprits(&group, &comparison), BTreeSet::new());
-        if !comparison.differences.is_empty() {
+        if !comparison.differences.is_empty() || *states.live_as_served() != states.live {
             interrupting = self.interrupting(comparer, &group, &states);
         }
         if let Some(canary) = &states.alternative {
             // For a canary, the state of the other shards is the committed one.
             let comparison = states.compare(canary, Some(&states.mixture));
             found.extend(comparer.culprits(&group, &comparison));
+            let comparison = states.compare_served(canary, Some(&states.mixture));
             interrupting.extend(comparer.causes_of_interruptions(&group, &comparison, &|_| false));
         }
         for key in interrupting {

@@ -446,3 +446,53 @@ fn a_harmless_mistake_does_not_take_the_requests_of_a_guest() {
     ]);
     expect_backend(&history, "guest");
 }
+
+#[test]
+fn a_dropped_rule_does_not_hide_that_a_pin_leaves_requests_without_a_route() {
+    let Step::Apply(Manifest::Route(mut dropped)) =
+        for_host("b", "shop.test", ("/", "v1", Extra::BadExpression))
+    else {
+        unreachable!()
+    };
+    dropped.parent = "own";
+    check(&[
+        Step::Apply(Manifest::Guest {
+            host: None,
+            path: "/",
+        }),
+        plain("a", "/"),
+        Step::Apply(Manifest::Route(dropped)),
+        STAGED,
+        undo(2),
+        on("own", "a"),
+        UNDO,
+        Step::Apply(Manifest::OwnListener("shop.test")),
+    ]);
+}
+
+#[test]
+fn a_rule_gets_its_route_filter_from_a_batch_when_it_gets_the_requests_of_another_one() {
+    check(&[
+        Step::Apply(route("b", &[("/", "v1", Extra::RouteFilter)])),
+        Step::Apply(route("a", &[("/", "v1", Extra::NeedsHeader)])),
+        Step::ApplyInBatch(Manifest::Filter(FilterAction::LimitBody)),
+        plain("a", "/"),
+    ]);
+}
+
+#[test]
+fn a_stage_does_not_delay_the_route_filter_that_gives_a_rule_the_requests_of_a_failed_one() {
+    let body_match = r#"{"bodyMatch": {"contentTypes": ["text/plain"], "conditions": [{"from": "Text", "value": "a"}]}}"#;
+    let rules = [
+        ("/", "v1", Extra::RouteFilter),
+        ("/", "remote", Extra::None),
+    ];
+    let history = check(&[
+        Step::Apply(filter(body_match)),
+        Step::Apply(route("a", &rules)),
+        STAGED,
+        Step::Apply(filter(HEADER)),
+        Step::Apply(Manifest::Grant("stranger")),
+    ]);
+    expect_backend(&history, "v1");
+}

@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey};
-use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode, reach};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode, reach};
 use operator_effects::{Areas, Cause, Comparison, Entries, SharedHost, State, Subject, Unknown};
 use operator_last_good::committed::{Spec, decode_stored};
-use operator_neighbourhood::{Neighbourhood, Replacements};
+use operator_neighbourhood::{Model, Neighbourhood, Replacements};
 use operator_translate::FilterMistakes;
 
 use super::Comparer;
@@ -29,6 +29,8 @@ pub(crate) type VersionSet = BTreeMap<ObjectKey, Spec>;
 pub(super) struct Assessment {
     /// The objects as the user has meant them. Their restrictions must hold.
     pub(super) live: State,
+    /// See [`Assessment::live_as_served`]. `None` if no rule is dropped.
+    live_without_dropped: Option<State>,
     /// The held versions among the live ones.
     pub(super) mixture: State,
     /// Another mixture, such as that of a canary.
@@ -40,6 +42,21 @@ pub(super) struct Assessment {
 }
 
 impl Assessment {
+    /// What shards would serve without any hold. There, most dropped rules leave their requests to
+    /// other rules.
+    pub(super) fn live_as_served(&self) -> &State {
+        self.live_without_dropped.as_ref().unwrap_or(&self.live)
+    }
+
+    /// Compares [`Assessment::live_as_served`] with another state, for the second rule.
+    pub(super) fn compare_served(&self, after: &State, third: Option<&State>) -> Comparison {
+        let subject = Subject {
+            third,
+            ..Subject::new(self.live_as_served(), after)
+        };
+        subject.compare()
+    }
+
     /// Compares the live state, which is `before` in each difference, with another one. `third` is
     /// the committed state, or another baseline.
     pub(super) fn compare(&self, after: &State, third: Option<&State>) -> Comparison {
@@ -85,6 +102,13 @@ pub(super) fn active_entries(
             (!is_rule || areas.selects(&entry)).then_some((key, entry))
         });
     near.collect()
+}
+
+/// The entry for a dropped rule has only its matches.
+fn has_dropped_rule(state: &State) -> bool {
+    state.values().flat_map(Entries::values).any(|entry| {
+        matches!(entry, GatewayEntry::Rule(rule) if rule.backends.is_empty() && rule.filters.is_empty())
+    })
 }
 
 impl Comparer<'_> {
@@ -157,13 +181,19 @@ impl Comparer<'_> {
             &translated[0].index,
             &translated[1].index,
         );
-        let states = translated.iter().map(|scratch| {
+        let state_of = |scratch: &Model| {
             let mut state = scratch.state();
             FilterMistakes::find(&scratch.index, &state)
                 .mark(&mut state, |missing| known.meant_by(missing));
             state
-        });
-        let mut states: Vec<_> = states.collect();
+        };
+        let mut states: Vec<_> = translated.iter().map(state_of).collect();
+        let has_dropped_rule = has_dropped_rule(&states[0]);
+        if has_dropped_rule {
+            let settings = self.context.translation.settings().clone();
+            states.push(state_of(&copies.translate_with(&sides[0], settings, false)));
+        }
+
         let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
         let covering = model.members_covering_changed_hosts(&states);
         for gateway in covering.keys() {
@@ -222,9 +252,12 @@ impl Comparer<'_> {
             );
         }
         model.set_host_owners(&mut states);
+        let live_without_dropped = states.pop_if(|_| has_dropped_rule);
         let mut states = states.into_iter();
         Assessment {
             live: states.next().unwrap_or_default(),
+            live_without_dropped,
+
             mixture: states.next().unwrap_or_default(),
             alternative: states.next(),
             differing: all_areas,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ListenerOwner, ObjectKey, RouteKey};
 use api_snapshot::{GatewayEntryKey, encode};
-use operator_effects::{Areas, Comparison, Difference, Interruption, Outcome, State, Subject};
+use operator_effects::{Comparison, Difference, Interruption, Outcome, State};
 
 use super::assessment::{Assessment, active_entries};
 use super::{Comparer, Review};
@@ -20,13 +20,10 @@ impl Review {
         group: &BTreeSet<ObjectKey>,
         states: &Assessment,
     ) -> BTreeSet<ObjectKey> {
-        let (live, mixture) = (&states.live, &states.mixture);
+        let (live, mixture) = (states.live_as_served(), &states.mixture);
         let causes = |committed: &State, may_end_pin: &dyn Fn(&ObjectKey) -> bool| {
-            let subject = Subject {
-                third: Some(committed),
-                ..Subject::new(live, mixture)
-            };
-            comparer.causes_of_interruptions(group, &subject.compare(), may_end_pin)
+            let comparison = states.compare_served(mixture, Some(committed));
+            comparer.causes_of_interruptions(group, &comparison, may_end_pin)
         };
         let pinned_in = |key: &ObjectKey| {
             let rollback = comparer.holds.of(key).and_then(|hold| hold.rollback(key));
@@ -203,33 +200,27 @@ impl Comparer<'_> {
         if interruption == Interruption::Settings {
             return of_kind(Kind::TrafficPolicy).collect();
         }
-        // A dropped rule, which no table will have, can hide the successor.
-        let (request, mut place) = (&difference.request, Areas::default());
-        if mixture.route().is_none() && !live.is_served() {
-            let host = Some(&*request.hostname).filter(|host| *host != "*");
-            place.add_place(host, &request.path);
-        }
-        let near = self.footprints.near(&request.gateway);
-        let hidden = near.filter(|(key, footprint)| {
-            place.overlaps(&footprint.areas) && !self.holds.has(key, &Hold::Trial)
-        });
+
         // The live version of the served route can leave its requests to a route that is served
         // already.
         let failing = mixture
             .route()
             .filter(|_| mixture.backends().next().is_none());
         let routes = live.route().into_iter().chain(failing);
-        // A rule or a listener that is served already can name a RouteFilter that still waits.
+        // A rule or a listener that is served already can name a RouteFilter that still waits. The
+        // served version of that can fail, or select other requests by their body.
         let filters = of_kind(Kind::RouteFilter).filter(|filter| {
-            !mixture.is_served()
-                && index
-                    .route_filter(filter)
-                    .is_none_or(|served| served.mistake.is_some())
-                && index.dependents(filter, None).next().is_some()
+            let served = index.route_filter(filter);
+            let fails = served.is_none_or(|served| served.mistake.is_some());
+            let may_select = |user: ObjectKey| {
+                let mut routes = live.route().into_iter().chain(mixture.route());
+                live.rule != mixture.rule && routes.any(|route| route.object() == user)
+            };
+            let mut users = index.dependents(filter, None);
+            !mixture.is_served() && users.any(|user| fails || may_select(user))
         });
-        let hidden = hidden.map(|(key, _)| key.clone());
-        hidden
-            .chain(routes.map(|route| route.object().source()))
+        routes
+            .map(|route| route.object().source())
             .chain(filters)
             .collect()
     }

@@ -138,7 +138,7 @@ impl Comparer<'_> {
             .map(|key| (key.clone(), self.holds.live_spec(self.context.store, key)))
             .collect();
         let states = self.assess(&group, [&live, earlier], Some(&then));
-        let comparison = states.compare(&states.mixture, states.alternative.as_ref());
+        let comparison = states.compare_served(&states.mixture, states.alternative.as_ref());
         let lines = comparison.differences.iter().filter_map(|difference| {
             let (live, then) = (&difference.before, difference.third.as_ref()?);
             let route = then.route()?.object().source();

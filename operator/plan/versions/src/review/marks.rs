@@ -115,8 +115,10 @@ impl Review {
         };
         let mut gone = BTreeSet::new();
         for (gateway, change) in &update.changes.gateways {
-            let is_watched =
-                self.footprints.near(gateway).next().is_some() || !self.marked.is_empty();
+            // A held policy or RouteFilter can have a route on any Gateway.
+            let is_watched = self.footprints.near(gateway).next().is_some()
+                || self.footprints.without_areas().next().is_some()
+                || !self.marked.is_empty();
             if change.removed && is_remembered(&GatewayEntryKey::Gateway) {
                 if is_watched || context.store.is_staged(&gateway.namespace) {
                     for (key, old) in
@@ -140,8 +142,8 @@ impl Review {
         self.replaced.forget_gateways(&gone);
     }
 
-    /// Remembers the replaced entries, and returns the requests that the change can affect. While
-    /// no held object needs these, only those entries are decoded that a later change can succeed.
+    /// Remembers the replaced entries, and returns the requests that the change can affect. Unless
+    /// a Gateway `is_watched`, only those entries are decoded that a later change can succeed.
     fn note_entries(
         &mut self,
         context: Context<'_>,
@@ -151,7 +153,7 @@ impl Review {
         is_remembered: &dyn Fn(&GatewayEntryKey) -> bool,
     ) -> Areas {
         let (committed, mut areas) = (context.committed, Areas::default());
-        let needs_areas = is_watched || self.footprints.without_areas().next().is_some();
+
         for (key, new) in &change.ops {
             let may_have_successor = match key {
                 GatewayEntryKey::Rule(route, _) => {
@@ -161,7 +163,7 @@ impl Review {
                 GatewayEntryKey::Listener(_) => committed.gateway(gateway).is_some(),
                 _ => false,
             } && is_remembered(key);
-            if !needs_areas && !may_have_successor {
+            if !is_watched && !may_have_successor {
                 continue;
             }
             let old = committed.whole(gateway).and_then(|chain| {
