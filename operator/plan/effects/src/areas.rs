@@ -10,6 +10,7 @@ use api_snapshot::protection::Restriction;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
 use crate::Entries;
+use crate::hidden::PRECEDING_FAILURE;
 
 /// Some hosts of a Gateway, each with some paths and all below them.
 #[derive(Debug, Default, Clone)]
@@ -352,6 +353,7 @@ fn selection(rule: &RuleSpec) -> impl PartialEq {
         &rule.grpc,
         &rule.widened,
         body,
+        rule.filters.contains(&PRECEDING_FAILURE),
     )
 }
 

@@ -6,7 +6,7 @@ use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use crate::{Comparison, Difference, Entries, State, Subject};
 
 /// The table puts a rule with this filter before those with equal matches.
-const PRECEDING_FAILURE: Filter = Filter::Fail(500);
+pub(crate) const PRECEDING_FAILURE: Filter = Filter::Fail(500);
 /// A rule with this filter keeps its rank.
 const PLAIN_FAILURE: Filter = Filter::Fail(503);
 

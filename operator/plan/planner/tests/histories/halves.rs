@@ -496,3 +496,14 @@ fn a_stage_does_not_delay_the_route_filter_that_gives_a_rule_the_requests_of_a_f
     ]);
     expect_backend(&history, "v1");
 }
+
+#[test]
+fn a_new_rule_gets_the_repair_of_its_route_filter_from_a_batch() {
+    let history = check(&[
+        Step::Apply(filter(BROKEN_HEADER)),
+        plain("b", "/"),
+        Step::ApplyInBatch(filter(HEADER)),
+        Step::Apply(filtered("v1")),
+    ]);
+    expect_backend(&history, "v1");
+}
