@@ -152,6 +152,8 @@ impl Review {
         if found.is_empty() {
             self.may_have_lost_requests = false;
         } else {
+            // All shards get what the canary has had, although no entry changes.
+            self.may_have_lost_requests |= found.keys().any(|key| holds.has(key, &Hold::Trial));
             self.marked.extend(subjects);
         }
         found
@@ -245,7 +247,9 @@ impl Review {
             let comparison = states.compare(canary, Some(&states.mixture));
             found.extend(comparer.culprits(&group, &comparison));
             let comparison = states.compare_served(canary, Some(&states.mixture));
-            interrupting.extend(comparer.causes_of_interruptions(&group, &comparison, &|_| false));
+            // The canary has the live versions of the objects on trial already.
+            let may_end = |key: &ObjectKey| !holds.is_pinned(key) && !holds.has(key, &Hold::Trial);
+            interrupting.extend(comparer.causes_of_interruptions(&group, &comparison, &may_end));
         }
         for key in interrupting {
             found.entry(key).or_insert(Violation::Interruption);

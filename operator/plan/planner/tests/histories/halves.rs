@@ -432,7 +432,7 @@ fn a_route_filter_that_its_listener_cannot_run_reaches_no_canary() {
 }
 
 #[test]
-fn a_harmless_mistake_does_not_take_the_requests_of_a_guest() {
+fn no_stage_gives_a_guest_the_requests_that_a_failing_rule_restricts() {
     let history = check(&[
         policy("HTTPRoute/a", Field::Allowlist),
         Step::Apply(filter(HEADER)),
@@ -444,7 +444,7 @@ fn a_harmless_mistake_does_not_take_the_requests_of_a_guest() {
         STAGED,
         Step::Apply(filter(BROKEN_HEADER)),
     ]);
-    expect_backend(&history, "guest");
+    assert!(!history.leader.holds(Reason::Staged));
 }
 
 #[test]
@@ -506,4 +506,21 @@ fn a_new_rule_gets_the_repair_of_its_route_filter_from_a_batch() {
         Step::Apply(filtered("v1")),
     ]);
     expect_backend(&history, "v1");
+}
+
+#[test]
+fn a_canary_gets_the_route_filter_that_its_change_needs_from_a_batch() {
+    let with_first = |path| {
+        route(
+            "a",
+            &[(path, "v1", Extra::None), ("/", "v1", Extra::RouteFilter)],
+        )
+    };
+    let history = check(&[
+        Step::Apply(with_first("/admin")),
+        STAGED,
+        Step::ApplyInBatch(filter(HEADER)),
+        Step::Apply(with_first("/billing")),
+    ]);
+    assert!(!history.leader.holds(Reason::BatchIncomplete));
 }

@@ -184,9 +184,8 @@ impl History {
             let backend = answer.backend()?;
             let meant = &self.references.meant[request];
             let has_failed = *meant == Answer::Failed;
-            let is_refused_by_mistake =
-                self.references.has_lost_filter && matches!(meant, Answer::Refused(_));
-            let expected = if has_failed || is_refused_by_mistake {
+
+            let expected = if has_failed {
                 &self.references.with_last_filter[request]
             } else {
                 meant

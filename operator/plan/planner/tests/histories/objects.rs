@@ -13,7 +13,7 @@ use operator_objects::{Decoded, decode};
 use operator_planner::Planner;
 use serde_json::{Value, json};
 
-use crate::features::{BROKEN_HEADER, HARMLESS_FILTERS, HEADER};
+use crate::features::{HARMLESS_FILTERS, HEADER};
 use crate::leader::new_planner;
 use crate::manifests::{FilterAction, Manifest, fixed, settings};
 use crate::shard::{Answer, Answers, answers};
@@ -148,18 +148,6 @@ impl Objects {
         self.last_filter.is_none()
     }
 
-    /// Whether the RouteFilter is deleted, or broken and harmless. Its rules then win against equal
-    /// ones, because it could be a match on the body.
-    fn has_lost_filter(&self) -> bool {
-        match self.manifest(&Kind::RouteFilter.object("team", "filter")) {
-            Some(filter) => matches!(
-                filter,
-                Manifest::Filter(FilterAction::Feature(BROKEN_HEADER))
-            ),
-            None => !self.is_filter_unknown(),
-        }
-    }
-
     /// The corrected objects with the last version of the RouteFilter. One that can run replaces a
     /// harmless or an unknown filter. None of those runs on a listener, so a listener has no filter.
     fn with_last_filter(&self) -> Vec<Event> {
@@ -228,15 +216,13 @@ impl Objects {
             false => answers_of(&planner(|object| &object.corrected)),
         };
         let has_failure = meant.values().any(|answer| *answer == Answer::Failed);
-        let has_lost_filter = self.has_lost_filter();
-        let with_last_filter = if has_failure || has_lost_filter {
+        let with_last_filter = if has_failure {
             answers_of(&new_planner(self.with_last_filter()))
         } else {
             meant.clone()
         };
         References {
             with_last_filter,
-            has_lost_filter,
             written,
             meant,
             state,
@@ -250,8 +236,6 @@ pub(crate) struct References {
     pub(crate) meant: Answers,
     /// Like `meant`, but no request fails because the RouteFilter is missing, or broken and harmless.
     pub(crate) with_last_filter: Answers,
-    /// See [`Objects::has_lost_filter`].
-    pub(crate) has_lost_filter: bool,
     /// The entries that give the `written` answers.
     pub(crate) state: State,
 }

@@ -21,9 +21,9 @@ impl Review {
         states: &Assessment,
     ) -> BTreeSet<ObjectKey> {
         let (live, mixture) = (states.live_as_served(), &states.mixture);
-        let causes = |committed: &State, may_end_pin: &dyn Fn(&ObjectKey) -> bool| {
+        let causes = |committed: &State, may_end: &dyn Fn(&ObjectKey) -> bool| {
             let comparison = states.compare_served(mixture, Some(committed));
-            comparer.causes_of_interruptions(group, &comparison, may_end_pin)
+            comparer.causes_of_interruptions(group, &comparison, may_end)
         };
         let pinned_in = |key: &ObjectKey| {
             let rollback = comparer.holds.of(key).and_then(|hold| hold.rollback(key));
@@ -52,7 +52,7 @@ impl Review {
                 })
                 .collect();
             // These entries can still have the rules that a pin removes.
-            found.extend(causes(&active, &|_| false));
+            found.extend(causes(&active, &|key| !comparer.holds.is_pinned(key)));
             found.extend(
                 group
                     .iter()
@@ -82,13 +82,13 @@ impl Comparer<'_> {
             && parents.any(|parent| parent.entries().value(&encode(&first)).is_some())
     }
 
-    /// For each interrupted request, the first object whose live version can serve it. The third
-    /// outcome of each difference is the committed one.
+    /// For each interrupted request, the first object whose live version can serve it, and whose
+    /// hold `may_end`. The third outcome of each difference is the committed one.
     pub(super) fn causes_of_interruptions(
         &self,
         group: &BTreeSet<ObjectKey>,
         comparison: &Comparison,
-        may_end_pin: &dyn Fn(&ObjectKey) -> bool,
+        may_end: &dyn Fn(&ObjectKey) -> bool,
     ) -> BTreeSet<ObjectKey> {
         // A stage looks for mistakes only when it is due.
         let has_mistake = LazyCell::new(|| {
@@ -100,7 +100,7 @@ impl Comparer<'_> {
             self.holds
                 .with_batch_mates(self.context, found.into_keys().collect())
         });
-        let stays_pinned = |key: &ObjectKey| self.holds.is_pinned(key) && !may_end_pin(key);
+        let stays_pinned = |key: &ObjectKey| self.holds.is_pinned(key) && !may_end(key);
         let causes = comparison.differences.iter().filter_map(|difference| {
             let (committed, live, mixture) = (
                 difference.third.as_ref()?,
@@ -124,13 +124,12 @@ impl Comparer<'_> {
             // The tenants of a Gateway must not be able to release each other's changes. So another
             // tenant ends only a stage without a mistake, and only if requests would fail.
             let candidates = self.candidates(group, difference, interruption);
-            let cause = candidates.iter().find(|key| match self.holds.of(key) {
+            let mut candidates = candidates.iter().filter(|key| may_end(key));
+            let cause = candidates.find(|key| match self.holds.of(key) {
                 // The live version of a pinned object is known to be bad, so only an outage is worse.
                 Some(Hold::Pinned(_)) => {
                     let is_its_namespace = |namespace: &str| namespace == key.namespace.as_str();
-                    is_outage
-                        && may_end_pin(key)
-                        && self.is_change_of(is_its_namespace, key, committed, difference)
+                    is_outage && self.is_change_of(is_its_namespace, key, committed, difference)
                 }
                 Some(Hold::Queued | Hold::Trial) => {
                     is_own(key) || is_outage && !has_mistake.contains(key)
