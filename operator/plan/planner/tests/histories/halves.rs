@@ -524,3 +524,23 @@ fn a_canary_gets_the_route_filter_that_its_change_needs_from_a_batch() {
     ]);
     assert!(!history.leader.holds(Reason::BatchIncomplete));
 }
+
+#[test]
+fn a_stage_keeps_the_host_of_an_ingress_that_moves_to_a_wildcard() {
+    let apply = |name, host, path, annotation| {
+        Step::Apply(Manifest::Ingress(Ingress {
+            name,
+            host,
+            path,
+            backend: "v1",
+            annotation,
+        }))
+    };
+    let root = ("app-root", "/billing");
+    check(&[
+        apply("i", INGRESS_WILDCARD, "/admin", ("proxy-body-size", "0")),
+        STAGED,
+        apply("j", INGRESS_HOST, "/", root),
+        apply("j", INGRESS_WILDCARD, "/", root),
+    ]);
+}

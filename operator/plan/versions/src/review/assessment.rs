@@ -127,7 +127,15 @@ impl Comparer<'_> {
         on_canary.extend(tried);
         let has_fallback = || group.iter().any(|key| self.context.store.falls_back(key));
         let has_canary = on_canary != served && (on_canary != live || has_fallback());
-        self.assess(group, [&live, &served], has_canary.then_some(&on_canary))
+        let mut states = self.assess(group, [&live, &served], has_canary.then_some(&on_canary));
+        if on_canary != served {
+            // All shards lose a Gateway that a trial removes.
+            let canary = states.alternative.as_ref().unwrap_or(&states.live);
+            states
+                .mixture
+                .retain(|gateway, _| canary.contains_key(gateway));
+        }
+        states
     }
 
     /// The live and the served versions of those objects that are held.

@@ -14,7 +14,7 @@ use super::assessment::active_entries;
 use super::revivals::committed_without_rules;
 use super::{Occasion, Review};
 use crate::context::Context;
-use crate::holds::Holds;
+use crate::holds::{Hold, Holds};
 use crate::update::Update;
 
 impl Review {
@@ -113,18 +113,22 @@ impl Review {
             }
             (Occasion::Step | Occasion::Events, _) => true,
         };
+        // No stage delays the removal of a Gateway, such as that of a host which an Ingress leaves.
+        let is_on_trial = |route: &RouteKey| holds.has(&route.object().source(), &Hold::Trial);
         let mut gone = BTreeSet::new();
         for (gateway, change) in &update.changes.gateways {
             // A held policy or RouteFilter can have a route on any Gateway.
             let is_watched = self.footprints.near(gateway).next().is_some()
                 || self.footprints.without_areas().next().is_some()
                 || !self.marked.is_empty();
-            if change.removed && is_remembered(&GatewayEntryKey::Gateway) {
+            if change.removed && occasion != Occasion::Reconciliation {
                 if is_watched || context.store.is_staged(&gateway.namespace) {
                     for (key, old) in
                         active_entries(context.committed, gateway, &Areas::everything())
                     {
-                        if matches!(key, GatewayEntryKey::Rule(..)) && is_remembered(&key) {
+                        if let GatewayEntryKey::Rule(route, _) = &key
+                            && (is_remembered(&key) || is_on_trial(route))
+                        {
                             self.replaced.note(gateway, &key, Some(old), None);
                         }
                     }
