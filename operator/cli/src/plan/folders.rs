@@ -20,9 +20,10 @@ use operator_source::Manifests;
 use operator_status::status_problems;
 use operator_translate::{ServedAs, Translation};
 
+use super::dependents::above;
 use super::extensions::{Extensions, lacks_shardway};
 use super::foreign::project_words;
-use super::ignored::{self, Ignore, above};
+use super::ignored::{self, Ignore};
 use super::unjudged::{self, Sides};
 use super::verdict::{not_known, refused};
 use crate::check;

@@ -8,8 +8,9 @@ use api_admin::plan::NotCompared;
 use operator_objects::spec::Reference;
 use serde_json::Value;
 
+use super::dependents::above;
 use super::foreign::project_words;
-use super::ignored::{Ignore, above, is_about_order};
+use super::ignored::{Ignore, is_about_order};
 use super::verdict::not_known;
 use crate::input::{Invalid, Loaded, Objects};
 use crate::objects::{list, parent_key};
