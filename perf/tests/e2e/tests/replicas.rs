@@ -71,6 +71,11 @@ impl Group {
         self.programs.path(name)
     }
 
+    /// The change log and the log of a replica.
+    fn log(&self, ordinal: usize) -> String {
+        fs::read_to_string(self.path(&format!("operator-{ordinal}.log"))).unwrap_or_default()
+    }
+
     fn data(&self, ordinal: usize) -> PathBuf {
         self.path(&format!("operator-{ordinal}"))
     }
@@ -212,8 +217,7 @@ impl Drop for Group {
         }
         if std::thread::panicking() {
             for n in 0..3 {
-                let log = self.path(&format!("operator-{n}.log"));
-                eprintln!("{}", fs::read_to_string(log).unwrap_or_default());
+                eprintln!("{}", self.log(n));
             }
         }
     }
@@ -251,8 +255,8 @@ fn after_the_leader_is_killed_a_new_one_continues_without_loss() {
     let before = group.leader_with_shards().1["revision"].as_u64().unwrap();
     group.wait_until_all_have(before);
 
-    // No object has changed, so the new leader must not propose a revision.
     let first = group.leader();
+    let logs_before = [0, 1, 2].map(|ordinal| group.log(ordinal).len());
     group.kill(first);
     wait_for("a new leader", || {
         let now = (0..3).find(|ordinal| {
@@ -265,8 +269,7 @@ fn after_the_leader_is_killed_a_new_one_continues_without_loss() {
     });
     let (second, elected) = group.leader_with_shards();
     assert_ne!(first, second);
-    let after = elected["revision"].as_u64().unwrap();
-    assert_eq!(before, after, "a new leader must not create a revision");
+    let new_lines = |ordinal: usize| group.log(ordinal).split_off(logs_before[ordinal]);
 
     // The new leader applies changes on both shards.
     group.edit(|text| text.replace("old.team-a.test", "older.team-a.test"));
@@ -274,16 +277,27 @@ fn after_the_leader_is_killed_a_new_one_continues_without_loss() {
         (status(&address, "older.team-a.test") == "301").then_some(())
     });
     group.wait_until_both_serve("older.team-a.test");
-    let log = group.path(&format!("operator-{second}.log"));
     wait_for("the line in the change log", || {
         // A leader does not print the line if its term ends during the rollout.
         let is_deposed = group.info(second)?["raft"]["term"] != elected["raft"]["term"];
-        let log = fs::read_to_string(&log).unwrap();
+        let log = new_lines(second);
         let line = log
             .lines()
             .find(|line| line.contains("HTTPRoute team-a/moved"));
-        (is_deposed || line.is_some_and(|line| line.contains("2/2 shards"))).then_some(())
+        (is_deposed || line.is_some()).then_some(())
     });
+    for line in new_lines(second).lines() {
+        // The election has changed no object. The number of the revision does not show that,
+        // because it also advances when a leader saves the usage of this test's requests.
+        assert!(!line.contains("initial state"), "{line}");
+        // A rollout does not wait for a shard that has left a stalled replica.
+        if let Some((_, shard)) = line.split_once("shards, not ") {
+            let shard = shard.split_whitespace().next().unwrap();
+            let has_left = format!("shard disconnected shard={shard}");
+            let mut logs = (0..3).map(new_lines);
+            assert!(logs.any(|log| log.contains(&has_left)), "{line}");
+        }
+    }
 
     // The restarted replica catches up.
     group.start_operator(first);
