@@ -176,7 +176,8 @@ impl Planner {
         let (handovers, mut served) = before
             .map(|old| (old.handovers, old.served))
             .unwrap_or_default();
-        if let Some(whole) = whole.filter(|_| !committed.has_parts(gateway)) {
+        let mut parts = committed.parts_of(gateway);
+        if let Some(whole) = whole.filter(|_| parts.all(|(_, chain)| chain.removed_at_tip())) {
             // The shards do not report this revision again, and a handover that is undone waits for it.
             served.entry(gateway.clone()).or_insert(whole.active());
         }

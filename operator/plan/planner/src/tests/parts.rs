@@ -448,7 +448,8 @@ fn a_large_change_keeps_the_entries_and_the_secret_of_a_part_until_it_ends() {
 fn a_handover_that_is_undone_needs_no_further_report_about_the_gateway() {
     let mut site = Site::new(&(pool(false) + &domain("a", &front())));
     site.run(3, true);
-    for is_sharded in [true, false] {
+    // The second handover begins before the shards have removed the part of the first one.
+    for is_sharded in [true, false, true, false] {
         let change = site.world.plan(events(&pool(is_sharded)));
         site.world.commit(change.plan);
         site.run(4, false);
