@@ -12,6 +12,7 @@ mod running;
 mod text;
 mod unjudged;
 mod verdict;
+mod versions;
 
 use std::path::PathBuf;
 

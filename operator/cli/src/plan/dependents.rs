@@ -6,7 +6,7 @@ use api::{Kind, ObjectKey};
 use operator_objects::version::referent;
 use serde_json::Value;
 
-use super::ignored::{Versions, is_same, verb};
+use super::versions::{Versions, is_same, verb};
 use crate::input::{Input, variables};
 use crate::objects::{is_policy, list, text};
 

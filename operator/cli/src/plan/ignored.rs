@@ -18,6 +18,7 @@ use super::extensions::{policy_settings, target_routes};
 use super::foreign::{Bearing, Links, is_about_services};
 use super::other_files::Reach;
 use super::verdict::not_known;
+use super::versions::{Versions, is_same, verb};
 use crate::input::{File, Input, Role, Unread, parse_settings};
 use crate::objects::list;
 
@@ -53,9 +54,6 @@ struct Findings {
     messages: Vec<String>,
     unrelated: BTreeSet<String>,
 }
-
-/// The contents that each side has under one name.
-pub(super) type Versions<'a, T = &'a Value> = BTreeMap<String, [Vec<T>; 2]>;
 
 /// `controllers` has the words in the names of the controllers whose classes the plan has adopted.
 pub(super) fn changes(
@@ -493,22 +491,4 @@ fn followed(sides: [&Input; 2]) -> Vec<String> {
         format!("{name} has changed in a field that the plan does not apply{separator}{paths}")
     });
     messages.collect()
-}
-
-/// Whether both have the same documents, in any order.
-pub(super) fn is_same(old: &[&Value], new: &[&Value]) -> bool {
-    let sorted = |all: &[&Value]| {
-        let mut texts: Vec<String> = all.iter().map(ToString::to_string).collect();
-        texts.sort();
-        texts
-    };
-    old == new || (old.len() == new.len() && sorted(old) == sorted(new))
-}
-
-pub(super) fn verb(old: &[&Value], new: &[&Value]) -> &'static str {
-    match (old.is_empty(), new.is_empty()) {
-        (true, _) => "is new",
-        (_, true) => "is deleted",
-        _ => "has changed",
-    }
 }
