@@ -249,7 +249,12 @@ impl Review {
             let comparison = states.compare_served(canary, Some(&states.mixture));
             // The canary has the live versions of the objects on trial already.
             let may_end = |key: &ObjectKey| !holds.is_pinned(key) && !holds.has(key, &Hold::Trial);
-            interrupting.extend(comparer.causes_of_interruptions(&group, &comparison, &may_end));
+            interrupting.extend(comparer.causes_of_interruptions(
+                &group,
+                &comparison,
+                [&states.mixture, canary],
+                &may_end,
+            ));
         }
         for key in interrupting {
             found.entry(key).or_insert(Violation::Interruption);

@@ -544,3 +544,23 @@ fn a_stage_keeps_the_host_of_an_ingress_that_moves_to_a_wildcard() {
         apply("j", INGRESS_WILDCARD, "/", root),
     ]);
 }
+
+#[test]
+fn a_rule_that_begins_to_fail_takes_no_request_from_a_guest() {
+    let guest = |path| Step::Apply(Manifest::Guest { host: None, path });
+    let (waiting, user) = (
+        Step::ApplyInBatch(filter(HEADER)),
+        Step::Apply(filtered("v1")),
+    );
+    let history = check(&[guest("/"), waiting.clone(), user.clone()]);
+    assert!(!history.leader.holds(Reason::BatchIncomplete));
+
+    let mut history = check(&[guest("/"), Step::Apply(filter(HEADER)), user.clone()]);
+    history.take(&Step::ApplyInBatch(manifest(plain("a", "/"))));
+    history.take(&history.deletion_of(api::Kind::RouteFilter));
+    assert!(!history.leader.holds(Reason::BatchIncomplete));
+
+    // The guest must not be able to release the filter.
+    let history = check(&[guest("/admin"), user, waiting, guest("/")]);
+    assert!(history.leader.holds(Reason::BatchIncomplete));
+}

@@ -53,6 +53,16 @@ pub(crate) enum Step {
     },
 }
 
+impl Step {
+    fn manifests(&self) -> &[Manifest] {
+        match self {
+            Self::Apply(manifest) | Self::ApplyInBatch(manifest) => std::slice::from_ref(manifest),
+            Self::Save(manifests) => manifests,
+            _ => &[],
+        }
+    }
+}
+
 pub(crate) fn any_step() -> impl Strategy<Value = Step> {
     prop_oneof![
         12 => any_manifest().prop_map(Step::Apply),
@@ -151,10 +161,15 @@ impl History {
                 .committed
                 .gateway(&GatewayKey::new("team", INGRESS_HOST))
                 .is_none();
+        let edits_guest = step
+            .manifests()
+            .iter()
+            .any(|manifest| matches!(manifest, Manifest::Guest { .. }));
         let has_left_guest = |request: &Request| {
             !edits_listeners
                 && earlier[request].backend() == Some("guest")
-                && self.references.written[request].backend() != Some("guest")
+                && (self.references.written[request].backend() != Some("guest")
+                    || edits_guest && self.shards[1][request] == Answer::Failed)
         };
         let is_excepted = |request: &Request| {
             is_pinned

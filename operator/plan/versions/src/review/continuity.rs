@@ -4,13 +4,23 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ListenerOwner, ObjectKey, RouteKey};
-use api_snapshot::{GatewayEntryKey, encode};
+use api_snapshot::config::Filter;
+use api_snapshot::{GatewayEntry, GatewayEntryKey, encode};
 use operator_effects::{Comparison, Difference, Interruption, Outcome, State};
 
 use super::assessment::{Assessment, active_entries};
 use super::{Comparer, Review};
 use crate::holds::Hold;
 use crate::mistakes;
+
+/// How a request has left its committed route.
+#[derive(Clone, Copy)]
+struct Change<'a> {
+    committed: &'a Outcome,
+    difference: &'a Difference,
+    /// Whether the rule that gets it in the mixture fails, and has not failed for it before.
+    begins_to_fail: bool,
+}
 
 impl Review {
     /// The objects whose earlier versions violate the rule.
@@ -23,7 +33,7 @@ impl Review {
         let (live, mixture) = (states.live_as_served(), &states.mixture);
         let causes = |committed: &State, may_end: &dyn Fn(&ObjectKey) -> bool| {
             let comparison = states.compare_served(mixture, Some(committed));
-            comparer.causes_of_interruptions(group, &comparison, may_end)
+            comparer.causes_of_interruptions(group, &comparison, [committed, mixture], may_end)
         };
         let pinned_in = |key: &ObjectKey| {
             let rollback = comparer.holds.of(key).and_then(|hold| hold.rollback(key));
@@ -88,6 +98,7 @@ impl Comparer<'_> {
         &self,
         group: &BTreeSet<ObjectKey>,
         comparison: &Comparison,
+        [committed_state, mixed_state]: [&State; 2],
         may_end: &dyn Fn(&ObjectKey) -> bool,
     ) -> BTreeSet<ObjectKey> {
         // A stage looks for mistakes only when it is due.
@@ -117,10 +128,17 @@ impl Comparer<'_> {
                 return None;
             }
             let is_outage = interruption == Interruption::Unserved;
-            let is_own = |key| {
-                interruption == Interruption::Settings
-                    || self.is_own_change(key, committed, difference)
+            // A rule that begins to fail precedes equal matches, whoever has written those.
+            let failing = failing_matches(mixed_state, difference);
+            let begins_to_fail =
+                failing.is_some() && failing != failing_matches(committed_state, difference);
+            let change = Change {
+                committed,
+                difference,
+                begins_to_fail,
             };
+            let is_own =
+                |key| interruption == Interruption::Settings || self.is_own_change(key, change);
             // The tenants of a Gateway must not be able to release each other's changes. So another
             // tenant ends only a stage without a mistake, and only if requests would fail.
             let candidates = self.candidates(group, difference, interruption);
@@ -129,7 +147,7 @@ impl Comparer<'_> {
                 // The live version of a pinned object is known to be bad, so only an outage is worse.
                 Some(Hold::Pinned(_)) => {
                     let is_its_namespace = |namespace: &str| namespace == key.namespace.as_str();
-                    is_outage && self.is_change_of(is_its_namespace, key, committed, difference)
+                    is_outage && self.is_change_of(is_its_namespace, key, change)
                 }
                 Some(Hold::Queued | Hold::Trial) => {
                     is_own(key) || is_outage && !has_mistake.contains(key)
@@ -143,13 +161,15 @@ impl Comparer<'_> {
     }
 
     /// Whether the tenant of an object, or that of the Gateway, has taken a request from its route.
-    fn is_own_change(&self, key: &ObjectKey, committed: &Outcome, difference: &Difference) -> bool {
+    fn is_own_change(&self, key: &ObjectKey, change: Change<'_>) -> bool {
         let tenants = [
             self.context.tenant_of(key),
-            self.context.translation.tenant(&difference.request.gateway),
+            self.context
+                .translation
+                .tenant(&change.difference.request.gateway),
         ];
         let is_own = |namespace: &str| tenants.contains(&self.context.index.tenant_of(namespace));
-        self.is_change_of(is_own, key, committed, difference)
+        self.is_change_of(is_own, key, change)
     }
 
     /// Whether the routes or the listeners of some namespaces have taken a request from its route.
@@ -157,11 +177,16 @@ impl Comparer<'_> {
         &self,
         is_own: impl Fn(&str) -> bool,
         key: &ObjectKey,
-        committed: &Outcome,
-        difference: &Difference,
+        change: Change<'_>,
     ) -> bool {
+        let Change {
+            committed,
+            difference,
+            begins_to_fail,
+        } = change;
         let mixture = &difference.after;
-        let mut routes = committed.route().into_iter().chain(mixture.route());
+        let former = committed.route().filter(|_| !begins_to_fail);
+        let mut routes = former.into_iter().chain(mixture.route());
         let mut listeners = committed.listener.iter().chain(&mixture.listener);
         let has_other_listener = committed.listener != mixture.listener
             && listeners.all(|listener| match &listener.owner {
@@ -223,4 +248,21 @@ impl Comparer<'_> {
             .chain(filters)
             .collect()
     }
+}
+
+/// What the rule that gets a request in the mixture matches in a state, if it fails there.
+fn failing_matches<'s>(
+    state: &'s State,
+    difference: &Difference,
+) -> Option<impl PartialEq + use<'s>> {
+    let (route, position) = difference.after.rule.clone()?;
+    let entries = state.get(&difference.request.gateway)?;
+    let GatewayEntry::Rule(rule) = entries.get(&GatewayEntryKey::Rule(route, position))? else {
+        return None;
+    };
+    let fails = rule
+        .filters
+        .iter()
+        .any(|filter| matches!(filter, Filter::Fail(_)));
+    fails.then_some((&rule.matches, &rule.attachments))
 }
