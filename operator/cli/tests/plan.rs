@@ -337,6 +337,18 @@ fn the_deletion_of_a_protected_ingress_leaves_its_requests_to_the_wildcard() {
 }
 
 #[test]
+fn another_class_of_an_ingress_can_have_other_clients() {
+    let ingress = |class: &str| {
+        format!(
+            "{{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {{name: admin, namespace: shop}},
+              spec: {{ingressClassName: {class}, defaultBackend: {{service: {{name: admin, port: {{number: 80}}}}}}}}}}"
+        )
+    };
+    let (code, text) = plan(&[&ingress("internal")], &[&ingress("external")], &[]);
+    assert!(code == 3 && text.contains("its own address"), "{text}");
+}
+
+#[test]
 fn the_catch_all_of_another_tenant_does_not_hide_a_route_for_owned_names() {
     let owner = "{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: b},
       spec: {namespaces: {matchLabels: {kubernetes.io/metadata.name: b}}, hostnames: [b.example.com]}}";

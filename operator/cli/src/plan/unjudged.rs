@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use api::{Kind, ObjectKey};
 use api_admin::Scope;
 use api_admin::plan::NotCompared;
-use operator_objects::spec::Reference;
+use operator_objects::spec::{Ingress, Reference};
 use serde_json::Value;
 
 use super::dependents::above;
@@ -93,6 +93,8 @@ impl Sides<'_> {
                 "the plan does not have the values of its variables"
             } else if self.may_be_skipped(key) {
                 "an annotation decides whether it is applied"
+            } else if self.has_other_class(key) {
+                "each IngressClass can have its own address, with other clients"
             } else if stays && self.has_other_annotations(key, ignore) {
                 "another controller can read its annotations"
             } else if stays
@@ -160,6 +162,11 @@ impl Sides<'_> {
             .flat_map(|object| list(&object["spec"]["parentRefs"]));
         related.iter().any(is_foreign)
             || parents.any(|parent| parent_key(parent, &key.namespace).is_none())
+    }
+
+    fn has_other_class(&self, key: &ObjectKey) -> bool {
+        let classes: BTreeSet<_> = self.versions(key).map(Ingress::class_of).collect();
+        Kind::of(key) == Some(Kind::Ingress) && classes.len() > 1
     }
 
     /// Charts use hooks for the Secrets and ConfigMaps of their jobs, so these do not count.
