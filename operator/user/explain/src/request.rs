@@ -106,6 +106,7 @@ impl<'a> Request<'a> {
             .ok_or_else(|| malformed("the Host header is not a valid host"))?;
         let listener = port.table.listener_extensions(port.own, &host);
         let policy = listener.map(|listener| &*listener.client_policy);
+        policy.map_or(Ok(()), |policy| policy.check_as_nginx(&parts))?;
         let named = policy.and_then(|of| of.forwarded_client(question.peer(), &parts.headers));
         let client = named.unwrap_or(question.peer());
         let forwarded = ForwardedHeaders {

@@ -203,6 +203,10 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
             "the routes lead back to a Gateway",
             "remove the loop from the backendRefs",
         ),
+        Cause::TraceRefused => (
+            "the method is TRACE, which Ingresses refuse as nginx does",
+            "",
+        ),
         Cause::NotServed => ("the method is CONNECT", "use a TCPRoute"),
         Cause::NoUpgrade => (
             "the client asks for a WebSocket or another upgrade, but the backend uses HTTP/2",

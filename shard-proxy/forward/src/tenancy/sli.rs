@@ -90,6 +90,7 @@ impl Fault {
                 | Cause::OverBudget
                 | Cause::BadRequest
                 | Cause::InvalidPath
+                | Cause::TraceRefused
                 | Cause::EncodedSlash
                 | Cause::AmbiguousPath
                 | Cause::HeadTooLarge

@@ -1,10 +1,12 @@
 //! The request headers of ingress-nginx. Source: its template `nginx.tmpl`, version 1.15.
 
 use api_snapshot::config::{CertificateDetail, ClientIp};
-use http::HeaderValue;
+use http::{HeaderValue, Method};
 
 use super::ClientPolicy;
 use crate::head::Headers;
+use crate::head::request::Parts;
+use crate::message::Cause;
 use crate::message::headers::is_alias;
 
 /// Backends trust them. `Proxy` would become the variable `HTTP_PROXY` of a CGI program.
@@ -34,6 +36,31 @@ pub struct ClientCertificate {
 }
 
 impl ClientPolicy {
+    /// With `ingressNginx`: refuses the requests that reach no location in nginx, or another one.
+    ///
+    /// # Errors
+    /// If the method or the path is refused.
+    #[inline]
+    pub fn check_as_nginx(&self, parts: &Parts) -> Result<(), Cause> {
+        if self.nginx.is_none() {
+            return Ok(());
+        }
+        // A backend could read `delete` as the method that a condition refuses.
+        let mut method = parts.method.as_str().bytes();
+        if method.any(|byte| byte.is_ascii_lowercase()) {
+            return Err(Cause::BadRequest);
+        }
+        // The backend would return the cookies and the credentials of the request.
+        if parts.method == Method::TRACE {
+            return Err(Cause::TraceRefused);
+        }
+        // In nginx, `$` also matches before a last line break, so a restricted expression would match this path there.
+        if matches!(parts.uri.path().as_bytes(), [.., b'%', b'0', b'a' | b'A']) {
+            return Err(Cause::AmbiguousPath);
+        }
+        Ok(())
+    }
+
     /// Whether a trusted proxy also tells the scheme, the host and the port of a request.
     pub fn trusts_origin(&self) -> bool {
         self.nginx.is_none_or(|nginx| !nginx.trusts_only_address)
@@ -43,10 +70,14 @@ impl ClientPolicy {
     pub fn keep_original_headers(&self, headers: &mut Headers) {
         let Some(nginx) = self.nginx else { return };
         let of_certificate = nginx.certificate.map_or(&[][..], |_| &OF_CERTIFICATE);
+        // A CGI program reads `X.Role` as `X-Role`, which an authorizer may have set.
+        let is_valid = |byte: u8| {
+            byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_' && nginx.allows_underscores
+        };
         headers.retain(|name| {
             let name = name.as_str();
             let mut reserved = OWN.iter().chain(of_certificate);
-            (nginx.allows_underscores || !name.contains('_'))
+            name.bytes().all(is_valid)
                 && !reserved.any(|own| own.len() == name.len() && is_alias(name, own))
         });
         let addresses = match &self.client_ip {

@@ -116,6 +116,8 @@ causes! {
     RetryConstraint = "URX", SERVICE_UNAVAILABLE, "this backend failed, and its retry budget is used up\n";
     /// The request has passed too many shards.
     Loop = "LD", LOOP_DETECTED, "the routes of this request lead back to a gateway\n";
+    /// The method is TRACE, and the ClientPolicy of the listener has `ingressNginx`.
+    TraceRefused = "TR", METHOD_NOT_ALLOWED, "TRACE is not allowed\n";
     /// The proxy is not a forward proxy.
     NotServed = "NSV", NOT_IMPLEMENTED, "CONNECT is not served\n";
     /// The client wants to switch to another protocol, for example to WebSocket, but HTTP/2 endpoints cannot.

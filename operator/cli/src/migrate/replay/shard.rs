@@ -264,6 +264,7 @@ impl<'t> Request<'t, '_> {
             .headers
             .insert("x-forwarded-proto", HeaderValue::from_static(protocol));
         if let Some(extensions) = table.listener_extensions(self.port, self.host) {
+            extensions.client_policy.check_as_nginx(&self.parts)?;
             extensions.client_policy.change_path(&mut self.parts)?;
             if !extensions.steps.is_empty() {
                 self.path.normalised = Some(normal_path(&self.parts)?.text.into_owned());

@@ -3,7 +3,7 @@ import { errors, escaped, hsts, replying, toHttps, withEmpty } from './compare.j
 import { ambiguous, ambiguousForShards, keptEscapes, keptSlash, normalPath } from './differences.js';
 
 const defaultHsts = 'max-age=31536000; includeSubDomains';
-const forwardedNames = ['x-real-ip', 'x-scheme', 'proxy', 'x_role', 'x-original-forwarded-for', 'x-original-forwarded-host'];
+const forwardedNames = ['x-real-ip', 'x-scheme', 'proxy', 'x_role', 'x.role', 'x-original-forwarded-for', 'x-original-forwarded-host'];
 const forwarded = [...forwardedNames, ...['for', 'host', 'port', 'proto', 'scheme'].map((name) => `x-forwarded-${name}`)].map((name) => `backend.${name}`);
 const acme = '/.well-known/acme-challenge';
 const to = (status, location) => ({ status, location });
@@ -65,7 +65,7 @@ export const routing = [
     ['/a//b', 200], ['/api%2Fa', 200, ambiguousForShards],
     ['/a/../api/b', 200, normalPath({ 'backend.url': '/api/b' })], ['/%61pi/%7e', 200, normalPath({ 'backend.url': '/api/~' })],
     [{ 'x-forwarded-for': '127.0.7.1', 'x-forwarded-proto': 'https', 'x-forwarded-port': 1, 'x-real-ip': '127.0.7.1', proxy: 'a', x_role: 'a' }, 200],
-    [{ 'x-forwarded-host': 'other.test' }, 200],
+    [{ 'x-forwarded-host': 'other.test' }, 200], [{ 'x.role': 'a' }, 200], [{ method: 'TRACE' }, 405],
     [{ bytes: 2 ** 20 }, 200], [{ method: 'POST', 'content-length': 2 ** 20 + 1 }, 413],
   ] },
 

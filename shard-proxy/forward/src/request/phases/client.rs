@@ -32,22 +32,7 @@ pub(super) fn sanitize(
     authority: &Authority,
     record: &mut RequestRecord,
 ) -> Result<Option<IpAddr>, Cause> {
-    // As nginx. A backend could read `delete` as the method that a condition refuses.
-    if policy.nginx.is_some()
-        && parts
-            .method
-            .as_str()
-            .bytes()
-            .any(|byte| byte.is_ascii_lowercase())
-    {
-        return Err(Cause::BadRequest);
-    }
-    // In nginx, `$` also matches before a last line break, so a restricted expression would match this path there.
-    if policy.nginx.is_some()
-        && matches!(parts.uri.path().as_bytes(), [.., b'%', b'0', b'a' | b'A'])
-    {
-        return Err(Cause::AmbiguousPath);
-    }
+    policy.check_as_nginx(parts)?;
     let client = policy.forwarded_client(connection.peer.ip(), &parts.headers);
     let mut forwarded = connection.forwarded.clone();
     // As ingress-nginx: a load balancer that has taken the connection at port 443 has ended its TLS.
