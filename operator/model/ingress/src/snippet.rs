@@ -4,6 +4,7 @@
 mod access;
 mod condition;
 mod declarations;
+mod directives;
 mod flow;
 mod headers;
 mod nested;

@@ -835,3 +835,26 @@ fn the_samples_have_the_paths_that_the_conversion_has_lost() {
     }
     assert_eq!(unsampled, ["^/(?!a)".to_owned()].into());
 }
+
+#[test]
+fn ordinary_tuning_in_a_snippet_closes_no_path() {
+    for (line, verdict) in [
+        ("resolver 10.0.0.10 valid=5s;", Verdict::Equal),
+        ("fastcgi_buffers 16 16k;", Verdict::Equal),
+        (
+            r#"more_set_headers "X-Frame-Options DENY";"#,
+            Verdict::Equal,
+        ),
+        ("absolute_redirect off;", Verdict::Omitted),
+        ("limit_rate 1m;", Verdict::Omitted),
+        ("limit_req zone=one;", Verdict::Refused),
+    ] {
+        let snippet = json!({"configuration-snippet": line});
+        let conversion = check(&[ingress("a/app", "a.test/", &snippet)]);
+        let verdicts = conversion.findings.iter().map(|finding| finding.verdict);
+        let worst = verdicts
+            .filter(|verdict| *verdict >= Verdict::Omitted)
+            .max();
+        assert_eq!(worst.unwrap_or(Verdict::Equal), verdict, "{line}");
+    }
+}

@@ -1,6 +1,7 @@
 //! The directives whose position among the others does not matter. Those that run in order are in `flow.rs`.
 
 use super::condition::Split;
+use super::directives::{Loss, is_listed, loss_of};
 use super::headers::{self, HeaderLine, Source};
 use super::syntax::Directive;
 use super::text::{Cases, Text};
@@ -11,19 +12,6 @@ use crate::pattern::Pattern;
 use crate::reply::Reply;
 use crate::values::{self, Parsed};
 
-/// Directives that tune a part of nginx that shards do not have.
-const UNNEEDED: &str = "proxy_http_version proxy_buffering proxy_buffers proxy_buffer_size proxy_busy_buffers_size proxy_request_buffering \
-    proxy_cache_bypass client_body_buffer_size client_header_buffer_size large_client_header_buffers access_log log_not_found server_tokens \
-    proxy_pass_header etag error_log rewrite_log proxy_max_temp_file_size proxy_headers_hash_max_size proxy_headers_hash_bucket_size \
-    tcp_nodelay tcp_nopush sendfile chunked_transfer_encoding keepalive_timeout keepalive_requests proxy_socket_keepalive http2_push_preload \
-    grpc_buffer_size grpc_socket_keepalive proxy_ssl_session_reuse grpc_ssl_session_reuse open_file_cache open_file_cache_ open_log_file_cache \
-    proxy_temp_file_write_size output_buffers postpone_output sendfile_max_chunk aio directio read_ahead keepalive_time \
-    reset_timedout_connection lingering_ log_subrequest uninitialized_variable_warn ssl_buffer_size";
-/// Directives, and starts of their names, whose loss users can notice, but which restrict nothing.
-const HARMLESS: &str = "proxy_cache proxy_cache_ proxy_no_cache proxy_ignore_headers error_page recursive_error_pages proxy_intercept_errors \
-    gzip gzip_ brotli brotli_ charset sub_filter sub_filter_ ssl_conf_command ssl_stapling ssl_stapling_ ssl_session_ opentelemetry opentelemetry_ \
-    proxy_next_upstream proxy_next_upstream_ grpc_read_timeout grpc_send_timeout client_body_timeout send_timeout \
-    proxy_ssl_ciphers proxy_ssl_protocols grpc_ssl_ciphers grpc_ssl_protocols";
 /// Directives of the block `http` that only define what others use.
 const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone limit_conn_zone lua_shared_dict upstream split_clients";
 /// ingress-nginx writes these directives into each location, so they have no effect in a server.
@@ -31,12 +19,7 @@ const SET_BY_LOCATIONS: &str =
     "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
 
 pub(super) fn is_unneeded(name: &str) -> bool {
-    is_listed(UNNEEDED, name)
-}
-
-fn is_listed(list: &str, name: &str) -> bool {
-    list.split_whitespace()
-        .any(|one| one == name || one.ends_with('_') && name.starts_with(one))
+    loss_of(name) == Loss::Unneeded
 }
 
 impl Snippet {
@@ -49,12 +32,13 @@ impl Snippet {
     ) -> Parsed<()> {
         let words = directive.words();
         let is_in = |list: &str| is_listed(list, words[0]);
+        let loss = loss_of(words[0]);
         match (&words[..], &directive.block, within) {
             (["map", source, name], Some(entries), Block::Http) => {
                 // A map that fails stays undefined, and only a use of its variable is reported.
                 drop(self.variables.add_map(source, name, entries));
             }
-            _ if is_in(UNNEEDED)
+            _ if loss == Loss::Unneeded
                 || within == Block::Server && is_in(SET_BY_LOCATIONS)
                 || within == Block::Http && is_in(DEFINITIONS) => {}
             (
@@ -70,14 +54,18 @@ impl Snippet {
             ) if branch.is_none() => {}
             (["proxy_set_header", name, _], None, Block::ProxyLocation)
                 if name.eq_ignore_ascii_case("host") => {}
-            _ if is_in(HARMLESS) => {
+            _ if loss == Loss::Harmless => {
                 if self.omissions.len() < LOSSES_MAX
                     && self.omissions.iter().all(|known| known != words[0])
                 {
                     self.omissions.push(words[0].to_owned());
                 }
             }
-            _ if words[0].contains("_by_lua") => return Err("shards do not run Lua".into()),
+            _ if let Loss::Refused(instead) = loss
+                && !instead.is_empty() =>
+            {
+                return Err(instead.into());
+            }
             // Only `error_page` and directives that are refused can lead to it.
             (["location", name], Some(_), Block::Server) if name.starts_with('@') => {}
             (["location", pattern @ ..], Some(body), Block::Server) if branch.is_none() => {

@@ -181,9 +181,13 @@ pub(super) fn lines(
         ] => (Source::Input, arguments),
         _ => return None,
     };
-    let of_argument = |text: &&str| match text.split_once(':') {
+    // The module ends a name at a colon or a space, and skips both before the value.
+    let is_separator = |c: char| c == ':' || c.is_ascii_whitespace();
+    let of_argument = |text: &&str| match text.trim_start().split_once(is_separator) {
         _ if text.starts_with('-') => Err(unsupported()),
-        Some((name, value)) if words[0].starts_with("more_set") => line(source, name.trim(), value),
+        Some((name, value)) if words[0].starts_with("more_set") => {
+            line(source, name, value.trim_start_matches(is_separator))
+        }
         _ => line(source, text.trim_end_matches([':', ' ']), ""),
     };
     Some(arguments.iter().map(of_argument).collect())
