@@ -38,6 +38,12 @@ pub const SHARED_SESSIONS_LABEL: &str = "shardway.dev/shared-sessions";
 /// - Value: names, separated by commas
 pub const IGNORE_ANNOTATION: &str = "shardway.dev/ignore-annotations";
 
+/// The name of an object for an IngressClass with its own address, from that for the shared address.
+/// The chart names its GatewayClasses by the same rule.
+pub fn for_class(shared: &str, class: Option<&str>) -> String {
+    class.map_or_else(|| shared.to_owned(), |class| format!("{shared}-{class}"))
+}
+
 /// The start of the names of all objects of one Ingress.
 pub fn name_prefix(ingress: &str) -> String {
     format!("ingress:{ingress}:")

@@ -36,7 +36,12 @@ impl Opened {
             SourceSpec::Dir(folder) => {
                 let mut source = DirSource::open(folder, &config.data)?;
                 if let Some(echo_port) = config.placeholders {
-                    source.add_placeholders(echo_port, config.address_range.nth(0).is_loopback());
+                    let is_loopback_only = config.address_range.nth(0).is_loopback();
+                    source.add_placeholders(
+                        echo_port,
+                        is_loopback_only,
+                        config.ingress.separate_classes(),
+                    );
                 }
                 Self::Dir(Box::new(source))
             }

@@ -2,6 +2,7 @@
 
 mod authorizers;
 mod certificates;
+mod controllers;
 mod denials;
 mod ignored;
 mod ingresses;
@@ -28,7 +29,9 @@ use operator_objects::Problem;
 use operator_source::Manifests;
 
 use self::report::Format;
+use crate::chart_flags::ChartFlags;
 use crate::input::Repository;
+use crate::offline::ingress_settings;
 use crate::terminal::{print, report};
 
 #[derive(Debug, clap::Args)]
@@ -47,6 +50,8 @@ pub(crate) struct Check {
     /// Assume what plan assumes: missing Services and Secrets exist, variables get values, and the GatewayClasses are Shardway's
     #[arg(long)]
     assume: bool,
+    #[command(flatten)]
+    chart: ChartFlags,
     /// Output format
     #[arg(short, long, value_enum, default_value_t = Format::Text)]
     output: Format,
@@ -61,11 +66,12 @@ pub(crate) struct Check {
 impl Check {
     pub(crate) fn run(&self) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
+        let settings = self.chart.read()?.settings;
         let findings = if self.assume || self.repository.renders() || !self.from.is_empty() {
             let (old, new) = self.repository.read(&self.from, &paths)?;
-            repository::find(old, new, self.assume)
+            repository::find(old, new, self.assume, &settings)
         } else {
-            problems::find(read(&paths)?, Vec::new())
+            problems::find(read(&paths)?, Vec::new(), &settings)
         };
         report(&report::notes(&findings.notes));
         if findings.objects > 0 || !findings.problems.is_empty() {
@@ -88,7 +94,7 @@ impl Check {
 
 /// Reports the mistakes that do not depend on objects outside these manifests, and fails if there is one.
 pub(crate) fn refuse_own_mistakes(manifests: Manifests) -> anyhow::Result<()> {
-    refuse_errors(&problems::find(manifests, Vec::new()).own)
+    refuse_errors(&problems::find(manifests, Vec::new(), &ingress_settings()).own)
 }
 
 /// Reports the errors among these problems, and fails if there is one.

@@ -10,7 +10,7 @@ use crate::namespace::Namespace;
 use crate::translate::Output;
 use crate::{
     apply, check, console, diff, explain, get, logs, manifest, migrate, moves, output, plan,
-    rollback, selection, up, usage, wait,
+    rollback, selection, survey, up, usage, wait,
 };
 
 #[derive(Debug, Subcommand)]
@@ -38,6 +38,8 @@ pub(crate) enum Command {
     Logs(logs::Logs),
     /// Find configuration errors in manifests, without an operator. Exits with 1 if there is an error
     Check(check::Check),
+    /// Examine the installations of ingress-nginx, and print the Helm values that replace them. Exits with 1 if there is a problem
+    Survey(survey::Survey),
     /// Convert Ingresses with the annotations of ingress-nginx, or policies of Envoy Gateway. Exits with 1 if a setting is lost
     Migrate(Box<migrate::Migrate>),
     /// Print a script that completes commands and flags; in bash, zsh and fish also kinds, names and namespaces

@@ -16,7 +16,7 @@ pub(crate) struct Notice {
 }
 
 /// The old default of ExternalAuth, if the leader with this `/api/v1/info` has it.
-pub(crate) fn old_auth_headers(info: &Value) -> Option<Notice> {
+fn old_auth_headers(info: &Value) -> Option<Notice> {
     let state = &info["externalAuth"];
     if state["headers"] != "AllByDefault" {
         return None;
@@ -41,6 +41,28 @@ pub(crate) fn old_auth_headers(info: &Value) -> Option<Notice> {
             )
         },
     })
+}
+
+/// The adopted IngressClasses on one address, if the leader with this `/api/v1/info` has several.
+fn merged_classes(info: &Value) -> Option<Notice> {
+    let names: Vec<&str> = list(&info["mergedIngressClasses"])
+        .filter_map(Value::as_str)
+        .collect();
+    (!names.is_empty()).then(|| Notice {
+        field: "ingress.adopt",
+        message: format!(
+            "the IngressClasses {} have one address, so each client can reach the hosts of all",
+            names.join(", ")
+        ),
+        fix: "give each its own with the Helm value ingress.classes, which `shardway survey` writes, or set ingress.oneAddress=true".into(),
+    })
+}
+
+/// The notices for the leader with this `/api/v1/info`.
+pub(crate) fn of_installation(info: &Value) -> impl Iterator<Item = Notice> {
+    old_auth_headers(info)
+        .into_iter()
+        .chain(merged_classes(info))
 }
 
 /// A backend whose name only the search path of a pod resolves. `is_service` gets a namespace and a name.

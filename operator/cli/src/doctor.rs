@@ -124,7 +124,7 @@ fn examine(facts: &Facts) -> Vec<Finding> {
         upgrade::columns,
         upgrade::backend_names,
         upgrade::trusted_proxies,
-        upgrade::external_auth,
+        upgrade::settings,
     ];
     checks.iter().flat_map(|check| check(facts)).collect()
 }

@@ -56,6 +56,13 @@ pub(crate) struct Repository {
     /// With --base, take the new manifests from this revision [default: the work tree]
     #[arg(long, value_name = "REVISION", requires = "base")]
     head: Option<String>,
+    #[command(flatten)]
+    rendering: Rendering,
+}
+
+/// The flags that say how to render a repository.
+#[derive(Debug, Clone, clap::Args)]
+pub(crate) struct Rendering {
     /// Render Kustomizations and charts with your kustomize or kubectl, and helm, as Flux and Argo CD would
     #[arg(long)]
     render: bool,
@@ -68,6 +75,16 @@ pub(crate) struct Repository {
     /// Let helm download the charts below this URL, into --charts if that is set. Implies --render. Can be repeated
     #[arg(long, value_name = "URL", value_delimiter = ',')]
     pull_from: Vec<String>,
+}
+
+impl From<&Rendering> for Repository {
+    fn from(rendering: &Rendering) -> Self {
+        Self {
+            base: None,
+            head: None,
+            rendering: rendering.clone(),
+        }
+    }
 }
 
 /// One side of a comparison.
@@ -140,11 +157,14 @@ impl Repository {
     }
 
     pub(crate) fn renders(&self) -> bool {
-        self.render || self.has_base() || !self.values.is_empty() || self.has_charts()
+        self.rendering.render
+            || self.has_base()
+            || !self.rendering.values.is_empty()
+            || self.has_charts()
     }
 
     fn has_charts(&self) -> bool {
-        self.charts.is_some() || !self.pull_from.is_empty()
+        self.rendering.charts.is_some() || !self.rendering.pull_from.is_empty()
     }
 
     /// Reads the earlier manifests, if `--base` or `from` names some, and the new ones.
@@ -170,14 +190,23 @@ impl Repository {
             let old = (!from.is_empty()).then(|| Tree::in_place(from, self.renders()));
             (old.transpose()?, Tree::in_place(paths, self.renders())?)
         };
-        let (mut programs, mut unused_values) = (Programs::default(), self.values.clone());
-        let charts = Rc::new(Charts::new(self.charts.as_deref(), &self.pull_from)?);
+        let (mut programs, mut unused_values) =
+            (Programs::default(), self.rendering.values.clone());
+        let charts = Rc::new(Charts::new(
+            self.rendering.charts.as_deref(),
+            &self.rendering.pull_from,
+        )?);
         for tree in old_tree.iter_mut().chain([&mut new_tree]) {
             tree.charts = Rc::clone(&charts);
         }
         let mut read = |tree: &Tree| {
             if self.renders() {
-                render::read(tree, &self.values, &mut unused_values, &mut programs)
+                render::read(
+                    tree,
+                    &self.rendering.values,
+                    &mut unused_values,
+                    &mut programs,
+                )
             } else {
                 written::read(tree)
             }

@@ -4,6 +4,7 @@
 
 mod apply;
 mod backup;
+mod chart_flags;
 mod check;
 mod client;
 mod cluster;
@@ -21,6 +22,7 @@ mod explain;
 mod foreign;
 mod get;
 mod habits;
+mod helm_values;
 mod help;
 mod input;
 mod jsonpath;
@@ -33,6 +35,7 @@ mod migrate;
 mod moves;
 mod name;
 mod namespace;
+mod nginx;
 mod notes;
 mod objects;
 mod offline;
@@ -52,6 +55,7 @@ mod shards;
 mod slo;
 mod status;
 mod store;
+mod survey;
 mod table;
 mod targets;
 mod tenancy;
@@ -182,13 +186,14 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
             cluster::Cluster::open(location.kubeconfig.as_deref(), context, namespace).await?;
         return doctor::doctor(&cluster, output).await;
     }
-    if let Command::Migrate(migrate) = &flags.command {
-        let cluster = cluster::Cluster::open(
-            location.kubeconfig.as_deref(),
-            location.context.as_deref(),
-            None,
-        );
-        return Box::pin(migrate.run(Box::pin(cluster))).await;
+    let cluster = || {
+        let (kubeconfig, context) = (location.kubeconfig.as_deref(), location.context.as_deref());
+        Box::pin(cluster::Cluster::open(kubeconfig, context, None))
+    };
+    match &flags.command {
+        Command::Migrate(migrate) => return Box::pin(migrate.run(cluster())).await,
+        Command::Survey(survey) => return Box::pin(survey.run(cluster())).await,
+        _ => {}
     }
     // A drill with a mistyped folder must not reach production.
     let forbids_cluster_fallback =

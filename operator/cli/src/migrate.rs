@@ -1,6 +1,7 @@
 //! `migrate`: from Ingresses to the Gateway API, and from the policies of Envoy Gateway to ours.
 
 mod compare;
+mod controller;
 mod envoy;
 mod input;
 mod metadata;
@@ -11,13 +12,15 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use api::Kind;
-use operator_ingress::{Conversion, Options, Verdict, convert, is_ingress};
+use operator_ingress::{Conversion, Verdict, convert, is_ingress};
 use operator_objects::Document;
 use operator_objects::manifest::is_dns_subdomain;
 
 use self::compare::Address;
+use self::controller::Choice;
 use self::input::{Input, NamespacedName};
 use self::replay::Replay;
+use crate::chart_flags::ChartFlags;
 use crate::cluster::Cluster;
 use crate::foreign::{list_policies, warnings_for_conversion};
 use crate::output::Output;
@@ -46,9 +49,11 @@ pub(crate) struct Migrate {
     /// Convert the Ingresses of this class, and those without a class
     #[arg(long, value_name = "NAME", default_value = "nginx")]
     ingress_class: String,
-    /// The class of the new Gateways. With a class that has no shared address, each host gets its own load balancer
-    #[arg(long, value_name = "NAME", default_value = "shardway-shared", value_parser = object_name)]
-    gateway_class: String,
+    /// The class of the new Gateways. With a class that has no shared address, each host gets its own load balancer [default: shardway-shared, or that of the entry in ingress.classes]
+    #[arg(long, value_name = "NAME", value_parser = object_name)]
+    gateway_class: Option<String>,
+    #[command(flatten)]
+    chart: ChartFlags,
     /// The ConfigMap of ingress-nginx, if it is not found: by its labels in a cluster, and also by its name in files
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = namespaced_name)]
     config_map: Option<NamespacedName>,
@@ -86,7 +91,7 @@ impl Migrate {
         cluster: impl Future<Output = anyhow::Result<Cluster>>,
     ) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
-        let (namespace, config_map) = (self.namespace.as_deref(), self.config_map.as_ref());
+        let (namespace, mut choice) = (self.namespace.as_deref(), self.choice()?);
         let is_replay = !self.replay.logs.is_empty();
         let is_proof = is_replay || !self.compare.is_empty();
         let is_piped = |paths: &[PathBuf]| paths.iter().any(|path| path.as_os_str() == "-");
@@ -94,20 +99,25 @@ impl Migrate {
             !is_piped(&paths) || !is_piped(&self.replay.logs),
             "the manifests and the log cannot both be standard input; pass a file for one of them"
         );
-        let mut policies = None;
-        let documents = match (paths.is_empty(), self.from) {
+        let (mut policies, mut releases) = (None, Vec::new());
+        let mut documents = match (paths.is_empty(), self.from) {
             (true, Some(Source::EnvoyGateway)) => {
                 envoy::from_cluster(&cluster.await?, namespace).await?
             }
             (true, _) => {
                 let cluster = cluster.await?;
-                let documents = input::from_cluster(&cluster, namespace, config_map).await?;
+                let documents =
+                    input::from_cluster(&cluster, namespace, choice.config_map.as_ref()).await?;
                 if !is_proof {
                     policies = Some(Box::pin(list_policies(&cluster, namespace, true)).await);
                 }
                 documents
             }
-            (false, _) => input::from_files(&paths, namespace)?,
+            (false, _) => {
+                let manifests = crate::check::read(&paths)?;
+                releases = crate::nginx::releases_in(&manifests);
+                input::from_files(manifests, namespace)?
+            }
         };
         let has_policies = documents.iter().any(operator_envoy::is_policy);
         let is_from_envoy = self.from.map_or_else(
@@ -120,7 +130,11 @@ impl Migrate {
             let conversion = operator_envoy::convert(&input.documents);
             (input, conversion)
         } else {
-            self.convert_ingresses(documents, !paths.is_empty())?
+            let notes = choice.complete(&releases, &mut documents)?;
+            let (mut input, conversion) =
+                self.convert_ingresses(documents, &choice, !paths.is_empty())?;
+            input.notes.extend(notes);
+            (input, conversion)
         };
         metadata::copy(&mut conversion, &input.documents);
         if let [old, new] = &self.compare[..] {
@@ -129,7 +143,7 @@ impl Migrate {
         if is_replay {
             return self
                 .replay
-                .run(&input, &conversion, &self.options(), namespace, self.output);
+                .run(&input, &conversion, &choice.options, namespace, self.output);
         }
         let policies = policies.unwrap_or_default();
         if !policies.unread.is_empty() {
@@ -169,17 +183,13 @@ impl Migrate {
     fn convert_ingresses(
         &self,
         documents: Vec<Document>,
+        choice: &Choice,
         are_from_files: bool,
     ) -> anyhow::Result<(Input, Conversion)> {
-        let mut input = Input::select(
-            documents,
-            &self.ingress_class,
-            self.namespace.as_deref(),
-            self.config_map.as_ref(),
-        )?;
+        let mut input = Input::select(documents, choice, self.namespace.as_deref())?;
         ensure!(
             input.config_map.is_some()
-                || self.no_config_map
+                || choice.needs_no_config_map
                 || are_from_files
                 || !self.compare.is_empty(),
             "the ConfigMap of ingress-nginx was not found, and it can contain restrictions; name it with --config-map, or add --no-config-map"
@@ -187,7 +197,7 @@ impl Migrate {
         if input.documents.iter().any(operator_envoy::is_policy) {
             input.notes.push("the policies of Envoy Gateway are left out; convert them with --from envoy-gateway".into());
         }
-        let mut conversion = convert(&input.documents, input.config_map.as_ref(), &self.options());
+        let mut conversion = convert(&input.documents, input.config_map.as_ref(), &choice.options);
         // A cluster has its Certificates already.
         if are_from_files {
             conversion
@@ -197,16 +207,26 @@ impl Migrate {
         Ok((input, conversion))
     }
 
-    fn options(&self) -> Options {
-        Options {
-            gateway_class: self.gateway_class.clone(),
-            shared_hosts: self.shared_hosts,
-            default_certificate: self.default_certificate.clone(),
-            ignores_passthrough: self.ignore_passthrough,
-            is_exact: self.exact,
-            firewall: self.firewall.clone(),
-            ..Options::default()
+    /// A flag replaces the value of the chart with the same meaning.
+    fn choice(&self) -> anyhow::Result<Choice> {
+        let mut choice = Choice::new(&self.chart.read()?, &self.ingress_class);
+        let options = &mut choice.options;
+        if let Some(class) = &self.gateway_class {
+            options.gateway_class.clone_from(class);
         }
+        options.shared_hosts |= self.shared_hosts;
+        options.ignores_passthrough |= self.ignore_passthrough;
+        options.is_exact |= self.exact;
+        options.default_certificate = self
+            .default_certificate
+            .clone()
+            .or(options.default_certificate.take());
+        options.firewall = self.firewall.clone().or(options.firewall.take());
+        if self.no_config_map || self.config_map.is_some() {
+            choice.config_map.clone_from(&self.config_map);
+            choice.needs_no_config_map = self.no_config_map;
+        }
+        Ok(choice)
     }
 }
 

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::client::{Client, with_query};
-use crate::compatibility::old_auth_headers;
+use crate::compatibility::of_installation;
 use crate::foreign;
 use crate::notes::{foreign_classes, notes};
 use crate::objects::{list, plain};
@@ -164,9 +164,9 @@ impl Status {
                 .iter()
                 .map(|problem| format!("problem: {}", one_line(problem))),
         );
-        // Only the platform team can end that default.
-        let old_default = old_auth_headers(&self.operator).filter(|_| self.namespace.is_none());
-        lines.extend(old_default.map(|notice| {
+        // Only the platform team can change these settings.
+        let notices = of_installation(&self.operator).filter(|_| self.namespace.is_none());
+        lines.extend(notices.map(|notice| {
             let text = format!("{}; {}", notice.message, notice.fix);
             format!("warning: {}", one_line(&text))
         }));

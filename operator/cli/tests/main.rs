@@ -17,5 +17,6 @@ mod pools;
 mod replay;
 mod repository;
 mod restrictions;
+mod survey;
 mod two_names;
 mod workplace;

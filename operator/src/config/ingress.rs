@@ -3,6 +3,7 @@
 use api::{Kind, ObjectKey};
 use operator_ingress::{Firewall, Settings};
 use operator_objects::manifest::is_dns_subdomain;
+use serde_json::Value;
 
 #[derive(Debug, clap::Args)]
 #[allow(clippy::struct_excessive_bools)] // each is a flag
@@ -80,16 +81,34 @@ pub(crate) struct IngressFlags {
     /// Answer exactly as ingress-nginx also where the defaults of Shardway differ, for example with 503 instead of 429
     #[arg(long, env = "SHARDWAY_INGRESS_EXACT", default_value_t = false)]
     ingress_exact: bool,
+
+    /// Fields of the chart's value `ingress`, such as `classes`. They replace the flags with the same meaning
+    #[arg(long, env = "SHARDWAY_INGRESS_VALUES", value_name = "JSON", value_parser = chart_values)]
+    ingress_values: Option<Value>,
 }
 
 impl IngressFlags {
     pub(crate) fn is_enabled(&self) -> bool {
-        self.ingress || self.ingress_without_class || !self.ingress_adopt.is_empty()
+        self.ingress || self.given().chooses_classes()
     }
 
     /// `None` if no Ingress is served. The operator of `shardway up` serves all, unless the user has chosen classes.
     pub(crate) fn settings(&self, is_of_up: bool) -> Option<Settings> {
-        (self.is_enabled() || is_of_up).then(|| Settings {
+        let is_enabled = self.is_enabled();
+        (is_enabled || is_of_up).then(|| Settings {
+            is_local: !is_enabled,
+            ..self.given()
+        })
+    }
+
+    /// The IngressClasses with their own addresses.
+    pub(crate) fn separate_classes(&self) -> Vec<String> {
+        let classes = self.given().classes.into_iter();
+        classes.map(|class| class.name).collect()
+    }
+
+    pub(crate) fn given(&self) -> Settings {
+        let mut settings = Settings {
             gateway_class: self.ingress_gateway_class.clone(),
             adopted_classes: self.ingress_adopt.clone(),
             adopts_classless: self.ingress_without_class,
@@ -103,9 +122,20 @@ impl IngressFlags {
             ignores_passthrough: self.ingress_ignore_passthrough,
             firewall: self.ingress_firewall.clone(),
             is_exact: self.ingress_exact,
-            is_local: !self.is_enabled(),
-        })
+            ..Settings::default()
+        };
+        if let Some(values) = &self.ingress_values {
+            // The parser of the flag has applied them without an error.
+            let _ = settings.apply_values(values);
+        }
+        settings
     }
+}
+
+fn chart_values(text: &str) -> Result<Value, String> {
+    let values = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    Settings::default().apply_values(&values)?;
+    Ok(values)
 }
 
 fn object(kind: Kind, text: &str) -> Result<ObjectKey, &'static str> {

@@ -35,7 +35,7 @@ pub(super) fn problems_and_notes(
     let is_ours = matches!(
         Ingress::class_of(&ingress.object),
         None | Some("nginx" | "shardway")
-    );
+    ) || loaded.has_chosen_classes;
     let problems = Vec::from_iter(defects.into_iter().zip(hints).filter_map(|(defect, hint)| {
         let is_error = is_ours && is_certain(&defect);
         let mut problem = defect.into_problem();

@@ -16,12 +16,12 @@ use super::certificates::CertificateNames;
 use super::ignored::{UnrelatedKinds, is_note};
 use super::locator::Locator;
 use super::{
-    authorizers, ingresses, literals, matches, merged, notices, placeholders, policies, pools,
-    services, unserved, while_asleep,
+    authorizers, controllers, ingresses, literals, matches, merged, notices, placeholders,
+    policies, pools, services, unserved, while_asleep,
 };
 use crate::foreign;
 use crate::notes::missing_parents;
-use crate::offline::{Loaded, add_shared_address};
+use crate::offline::{Loaded, add_addresses};
 
 /// The result of a check.
 #[derive(Default)]
@@ -37,7 +37,11 @@ pub(super) struct Findings {
 }
 
 /// `assumed` are further objects that exist. Cost: O(n log n) for n objects and problems.
-pub(super) fn find(mut manifests: Manifests, assumed: Vec<Object>) -> Findings {
+pub(super) fn find(
+    mut manifests: Manifests,
+    assumed: Vec<Object>,
+    for_ingresses: &operator_ingress::Settings,
+) -> Findings {
     let texts = manifests.texts();
     let texts = Vec::from_iter(texts.map(|(file, text)| (file.to_owned(), text.to_owned())));
     let (mut locator, mut findings) = (Locator::new(&texts), Findings::default());
@@ -62,13 +66,15 @@ pub(super) fn find(mut manifests: Manifests, assumed: Vec<Object>) -> Findings {
     findings.notes.extend(unrelated.notes());
     findings.problems.extend_from_slice(manifests.skipped());
 
-    let shared_class = add_shared_address(&mut manifests, &documents);
+    let unread = controllers::add_config_maps(&mut manifests, &documents, for_ingresses);
+    findings.problems.extend(unread);
+    let added = add_addresses(&mut manifests, &documents, &for_ingresses.classes);
     let mut missing = missing_parents(&documents);
-    missing.retain(|missing| shared_class.as_ref() != Some(&missing.parent));
+    missing.retain(|missing| !added.contains(&missing.parent));
     if !missing.is_empty() {
         manifests.add_text(placeholders::FILE, placeholders::manifest(&missing));
     }
-    let mut loaded = Loaded::with(manifests, assumed);
+    let mut loaded = Loaded::with(manifests, assumed, for_ingresses.clone());
     let index = &loaded.index;
     for problem in std::mem::take(&mut loaded.problems) {
         findings.add_from_file(problem, index, &mut locator);
@@ -130,6 +136,7 @@ pub(super) fn find(mut manifests: Manifests, assumed: Vec<Object>) -> Findings {
         &documents,
         &translation,
     ));
+    warnings.extend(controllers::warnings(&documents, &loaded, for_ingresses));
     warnings.extend(merged::conflicts(&documents, &translation));
     let mut certificates = CertificateNames::default();
     for document in documents

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use operator_ingress::Settings;
 use operator_objects::spec::Object;
 use operator_objects::{Document, FileLine, Problem};
 use operator_source::Manifests;
@@ -12,7 +13,12 @@ use crate::input::variables::StandIns;
 use crate::input::{self, File, Input, Loaded, Objects, Role, environments};
 
 /// With `old`, the findings have only what `old` lacks.
-pub(super) fn find(old: Option<Input>, mut new: Input, assumes: bool) -> Findings {
+pub(super) fn find(
+    old: Option<Input>,
+    mut new: Input,
+    assumes: bool,
+    settings: &Settings,
+) -> Findings {
     let (is_compared, mut old) = (old.is_some(), old.unwrap_or_default());
     if assumes {
         adopt_classes([&mut old, &mut new]);
@@ -35,7 +41,8 @@ pub(super) fn find(old: Option<Input>, mut new: Input, assumes: bool) -> Finding
                 assumed.remove(&mistyped.missing);
             }
         }
-        let [before, mut after] = [0, 1].map(|side| check(&files[side], &loaded[side], &assumed));
+        let [before, mut after] =
+            [0, 1].map(|side| check(&files[side], &loaded[side], &assumed, settings));
         remove_known(&mut after.problems, &before.problems);
         remove_known(&mut after.notes, &before.notes);
         remove_known(&mut after.problems, &all.problems);
@@ -58,7 +65,7 @@ pub(super) fn find(old: Option<Input>, mut new: Input, assumes: bool) -> Finding
     all
 }
 
-fn check(files: &[&File], loaded: &Loaded, assumed: &Objects) -> Findings {
+fn check(files: &[&File], loaded: &Loaded, assumed: &Objects, settings: &Settings) -> Findings {
     let mut manifests = Manifests::default();
     let mut objects: Vec<Object> = assumed.values().cloned().collect();
     let mut seen = BTreeMap::new();
@@ -111,7 +118,7 @@ fn check(files: &[&File], loaded: &Loaded, assumed: &Objects) -> Findings {
         };
         manifests.add_text(&file.shown, text);
     }
-    let mut findings = problems::find(manifests, objects);
+    let mut findings = problems::find(manifests, objects, settings);
     // Its variables can make it valid.
     let open: Vec<_> = loaded
         .invalid

@@ -67,7 +67,7 @@ fn the_old_default_of_external_auth_is_a_warning_with_its_objects() {
     let state =
         json!({"headers": "AllByDefault", "relyingObjects": 3, "examples": ["HTTPRoute a/b"]});
     installed(&mut facts).info = Ok(json!({"externalAuth": state}));
-    let findings = json!(super::upgrade::external_auth(&facts));
+    let findings = json!(super::upgrade::settings(&facts));
     assert_eq!(findings[0]["level"], "warning");
     let fix = findings[0]["fix"].to_string();
     assert!(

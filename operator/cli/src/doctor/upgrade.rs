@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::facts::{Facts, Listed, variable};
 use super::{Check, Finding, Level};
-use crate::compatibility::{Notice, old_auth_headers, short_name, trusted_proxy};
+use crate::compatibility::{Notice, of_installation, short_name, trusted_proxy};
 use crate::objects::text;
 
 const UPGRADE: Check = Check("upgrade");
@@ -59,7 +59,7 @@ pub(super) fn connections(facts: &Facts) -> Vec<Finding> {
     }))
 }
 
-pub(super) fn external_auth(facts: &Facts) -> Vec<Finding> {
+pub(super) fn settings(facts: &Facts) -> Vec<Finding> {
     match facts
         .installation
         .as_ref()
@@ -67,9 +67,8 @@ pub(super) fn external_auth(facts: &Facts) -> Vec<Finding> {
     {
         None => Vec::new(),
         Some(Err(reason)) => vec![UPGRADE.skipped(reason)],
-        Some(Ok(info)) => old_auth_headers(info)
+        Some(Ok(info)) => of_installation(info)
             .map(|notice| UPGRADE.warning(notice.message, notice.fix))
-            .into_iter()
             .collect(),
     }
 }

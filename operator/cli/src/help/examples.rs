@@ -23,6 +23,8 @@ const EXAMPLES: &[(&str, &str, &str)] = &[
     ("logs",       "Show the last ten minutes of a shard",                              "shardway logs shard-1 --since 10m"),
     ("check",      "Fail for errors and warnings",                                      "shardway check manifests/ --strict"),
     ("check",      "Check the output of a chart",                                       "helm template ./chart | shardway check -"),
+    ("survey",     "Write the values for the cluster of the current context",           "shardway survey > values.yaml"),
+    ("survey",     "Examine a repository of Flux or Argo CD",                           "shardway survey clusters/ apps/ --render"),
     ("migrate",    "Convert the Ingresses of a namespace in the cluster",               "shardway migrate -n shop > shop.yaml"),
     ("migrate",    "Compare a log of ingress-nginx with what Shardway would do",        "shardway migrate --replay access.log.gz"),
     ("migrate",    "Convert the policies of Envoy Gateway in files",                    "shardway migrate --from envoy-gateway policies/"),

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::patterns;
 use super::templates::{Syntax, normalize};
 use super::tree::{Tree, parse_settings};
+use crate::helm_values::merge;
 use crate::objects::{list, text};
 
 /// Applications of one set. A matrix multiplies them.
@@ -68,20 +69,6 @@ pub(super) fn generate(document: &Document, tree: &Tree) -> Option<Generated> {
         files: generators.files,
         rest: json!(generators.revisions),
     })
-}
-
-/// Applies a JSON merge patch (RFC 7386).
-pub(super) fn merge(target: &mut Value, patch: &Value) {
-    let (Some(fields), Some(patched)) = (target.as_object_mut(), patch.as_object()) else {
-        return target.clone_from(patch);
-    };
-    for (name, value) in patched {
-        if value.is_null() {
-            fields.remove(name);
-        } else {
-            merge(fields.entry(name).or_insert(Value::Null), value);
-        }
-    }
 }
 
 fn application(set: &Document, syntax: Syntax, parameters: &Value) -> Option<Document> {

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use operator_objects::Document;
 use serde_json::{Map, Value, json};
 
-use super::application_sets::merge;
 use super::chart::Release;
 use super::kustomization::{self, Build};
 use super::patterns;
 use super::programs::Job;
 use super::remote::Chart;
 use super::tree::{Tree, folders_with, is_in, parse_settings};
+use crate::helm_values::merge;
 use crate::objects::{list, plain, text};
 
 /// The fields that decide only when and how often something is applied.

@@ -1,7 +1,6 @@
 //! Reads Ingresses, Services and the ConfigMap of ingress-nginx, from files or from a cluster.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 use api::ObjectKey;
@@ -10,8 +9,11 @@ use operator_ingress::{
 };
 use operator_objects::Document;
 use operator_objects::spec::Ingress;
+use operator_source::Manifests;
 
+use super::controller::Choice;
 use crate::cluster::Cluster;
+use crate::nginx::add_config_maps;
 use crate::objects::{self, text};
 use crate::terminal::{line, one_line, report};
 
@@ -28,11 +30,17 @@ pub(super) struct Input {
 impl Input {
     pub(super) fn select(
         mut documents: Vec<Document>,
-        class: &str,
+        choice: &Choice,
         namespace: Option<&str>,
-        config_map: Option<&NamespacedName>,
     ) -> anyhow::Result<Self> {
-        let config_map = find_config_map(&documents, config_map)?.cloned();
+        // The ConfigMap in the input would be that of another class.
+        let has_none = choice.needs_no_config_map && choice.options.separate_class.is_some();
+        let config_map = if has_none {
+            None
+        } else {
+            find_config_map(&documents, choice.config_map.as_ref())?.cloned()
+        };
+        let class = choice.classes.join(" or ");
         let mut notes = vec![match &config_map {
             Some(map) => format!("the defaults are from {}", map.key()),
             None => "no ConfigMap of ingress-nginx was found, so its defaults apply. Yours can contain restrictions; name it with --config-map".to_owned(),
@@ -54,15 +62,13 @@ impl Input {
         documents.retain(|document| {
             document.kind == "ConfigMap" || namespace.is_none_or(|only| document.namespace == only)
         });
-        let others = documents.extract_if(.., |document| {
-            is_ingress(document)
-                && Ingress::class_of(&document.object).is_some_and(|other| other != class)
-        });
+        let others =
+            documents.extract_if(.., |document| is_ingress(document) && !choice.has(document));
         notes.extend(others.map(|other| {
             format!(
                 "{} is left out, because its class is {}",
                 other.key(),
-                Ingress::class_of(&other.object).unwrap_or_default()
+                Ingress::class_of(&other.object).unwrap_or("not set")
             )
         }));
         let keys = unique_keys(documents.iter().filter(|one| is_ingress(one)))?;
@@ -123,10 +129,9 @@ fn find_config_map<'a>(
 
 /// As with kubectl, `namespace` is that of the manifests without one.
 pub(super) fn from_files(
-    paths: &[PathBuf],
+    manifests: Manifests,
     namespace: Option<&str>,
 ) -> anyhow::Result<Vec<Document>> {
-    let manifests = crate::check::read(paths)?;
     let mut documents = Vec::from_iter(manifests.documents().map(|(_, document)| document));
     if let Some(namespace) = namespace {
         objects::place(&mut documents, namespace);
@@ -198,19 +203,6 @@ pub(super) async fn from_cluster(
             .into_iter()
             .flat_map(header_maps),
     );
-    for key in named {
-        if documents.iter().all(|known| known.key() != key) {
-            let url = format!(
-                "/api/v1/namespaces/{}/configmaps?fieldSelector=metadata.name%3D{}&",
-                key.namespace, key.name
-            );
-            documents.extend(
-                cluster
-                    .documents("", "ConfigMap", &url)
-                    .await
-                    .with_context(|| format!("read {key}"))?,
-            );
-        }
-    }
+    add_config_maps(cluster, named, &mut documents).await?;
     Ok(documents)
 }

@@ -21,6 +21,7 @@ use super::logs::{Logs, OperatorLine};
 use super::observe::Observers;
 use super::pools::{AdditionalShards, Report};
 use super::supervise::{self, Supervised};
+use crate::chart_flags::ChartFlags;
 use crate::client::Client;
 use crate::objects::conditions;
 
@@ -56,6 +57,9 @@ pub(super) struct Options {
     /// Folder of the programs operator and shard-proxy [default: that of this program, or ../libexec/shardway]
     #[arg(long, value_name = "DIR", env = "SHARDWAY_BIN_DIR")]
     bin: Option<PathBuf>,
+
+    #[command(flatten)]
+    chart: ChartFlags,
 }
 
 impl Options {
@@ -109,7 +113,7 @@ impl Programs {
         observers: Option<&Observers>,
         output: mpsc::Sender<OperatorLine>,
     ) -> anyhow::Result<Self> {
-        let bin = options.bin()?;
+        let (bin, ingress) = (options.bin()?, options.chart.read()?.ingress);
         let variables = observers.map(Observers::variables).unwrap_or_default();
         let shard_addresses = claim::shard_addresses()?;
         let block = shard_addresses.block;
@@ -137,6 +141,9 @@ impl Programs {
             .args(["--address-range", &range])
             .args(["--stream", &format!("127.0.0.1:{}", options.port(0))])
             .args(["--admin", &format!("127.0.0.1:{}", options.port(1))]);
+        if let Some(values) = ingress {
+            operator.args(["--ingress-values", &values.to_string()]);
+        }
         let operator = Supervised::new("operator", operator, logs).with_output(output);
         operator.start();
         let Addresses { stream, admin } = addresses(&logs.folder).await?;

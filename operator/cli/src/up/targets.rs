@@ -165,16 +165,14 @@ impl FolderState {
     /// The hosts of the served Ingresses, on the listeners of the shared address. HTTP only redirects if the Ingress has TLS.
     pub(super) fn ingress_targets(&self) -> Vec<Target<'_>> {
         let mut targets = Vec::new();
-        let class = self.document(&Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS));
-        let Some(front) =
-            class.and_then(|class| self.parent(class, &class.object["spec"]["parametersRef"]))
-        else {
-            return targets;
-        };
+
         for ingress in self
             .documents_of(Kind::Ingress)
             .filter(|ingress| is_true(self.status(&ingress.key()), types::PROPAGATED))
         {
+            let Some(front) = self.front_of(ingress) else {
+                continue;
+            };
             let spec = &ingress.object["spec"];
             let port = list(&spec["tls"]).next().map_or(80, |_| 443);
             let listener =
@@ -191,6 +189,16 @@ impl FolderState {
             }));
         }
         targets
+    }
+
+    /// The Gateway whose address an Ingress has.
+    fn front_of(&self, ingress: &Document) -> Option<&Document> {
+        let own = self.status(&ingress.key())["addresses"][0]["value"].as_str()?;
+        let classes = self.documents_of(Kind::GatewayClass);
+        let mut fronts = classes
+            .filter(|class| class.name.starts_with(api::ingress::GATEWAY_CLASS))
+            .filter_map(|class| self.parent(class, &class.object["spec"]["parametersRef"]));
+        fronts.find(|front| self.status(&front.key())["addresses"][0]["value"] == own)
     }
 
     fn address(&self, gateway: &Document, listener: &Value) -> Option<SocketAddr> {

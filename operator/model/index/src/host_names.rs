@@ -13,12 +13,18 @@ pub fn gateway_name(host: &str) -> String {
     shortened(&host.replace('*', "any--host"), NAME_BYTES_MAX)
 }
 
-/// The name of the derived Gateway if an unrelated Gateway has the usual one.
-pub fn spare_gateway_name(host: &str) -> String {
-    host_id(&gateway_name(host))
+/// The name of the Gateway of a host, for an IngressClass with its own address or, with `None`,
+/// for the shared address. One host can be on several addresses.
+pub fn gateway_name_in(class: Option<&str>, host: &str) -> String {
+    let name = gateway_name(host);
+    match class {
+        Some(class) => shortened(&format!("{name}--{class}"), NAME_BYTES_MAX),
+        None => name,
+    }
 }
 
-/// Identifies a host by the name of its Gateway. The usual and the spare name give the same result.
+/// Identifies a host by the name of its Gateway. The result is also the *spare name*, which a derived
+/// Gateway gets if an unrelated Gateway has the usual one. Both names give the same result.
 pub fn host_id(gateway: &str) -> String {
     match gateway.starts_with(SPARE_PREFIX) {
         true => gateway.to_owned(),

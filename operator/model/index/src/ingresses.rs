@@ -16,8 +16,10 @@ pub const HOST_CERTIFICATES_MAX: usize = 17;
 /// What the platform permits the Gateways that stand for the hosts of Ingresses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostRights {
-    /// Their GatewayClass.
+    /// The GatewayClass with the shared address.
     pub class: String,
+    /// The IngressClasses with their own addresses, by the GatewayClass of each address.
+    pub separate_classes: BTreeMap<String, String>,
     /// Whether each namespace can take the requests for unknown hosts. Otherwise, only the platform can.
     pub can_catch_all: bool,
     /// Whether the Ingresses of all tenants serve a host together, unless a Tenant owns it.
@@ -159,6 +161,12 @@ impl Index {
 }
 
 impl HostRights {
+    /// The IngressClass whose own address a Gateway has.
+    pub fn separate_class_of(&self, gateway: &Gateway) -> Option<&str> {
+        let class = self.separate_classes.get(gateway.class_name.as_str());
+        class.map(String::as_str)
+    }
+
     /// Whether a Gateway is derived, or has replaced a derived one. Such a Gateway is exempt from some quotas, so it must not have more
     /// than an Ingress can.
     pub fn apply_to(&self, gateway: &Gateway) -> bool {
@@ -166,7 +174,7 @@ impl HostRights {
             .listeners
             .iter()
             .filter_map(|listener| listener.tls.as_ref());
-        gateway.class_name == self.class
+        (gateway.class_name == self.class || self.separate_class_of(gateway).is_some())
             && gateway
                 .meta
                 .labels

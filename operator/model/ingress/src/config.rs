@@ -40,6 +40,12 @@ pub fn is_config_of_controller(name: &str, label: Option<&str>) -> bool {
         || (label == Some(CONTROLLER_LABEL.1) && name.ends_with("-controller"))
 }
 
+/// `proxyProtocol` of a ClientPolicy for the ConfigMap of ingress-nginx, or null.
+pub fn proxy_protocol(config_map: &Document) -> Value {
+    let mut config = Config::read(Some(config_map), &[], None, &mut Findings::new());
+    config.client_policy["proxyProtocol"].take()
+}
+
 /// The ConfigMaps with headers that the ConfigMap of ingress-nginx names.
 pub fn header_maps(config_map: &Document) -> Vec<ObjectKey> {
     let names =

@@ -48,10 +48,13 @@ use std::collections::BTreeSet;
 
 use api::ObjectKey;
 use api_snapshot::Level;
+use operator_index::host_names::gateway_name_in;
 use operator_objects::Document;
 
 use self::config::Config;
-pub use self::config::{CONTROLLER_LABEL, cipher_suite, header_maps, is_config_of_controller};
+pub use self::config::{
+    CONTROLLER_LABEL, cipher_suite, header_maps, is_config_of_controller, proxy_protocol,
+};
 pub use self::finding::{Finding, Verdict};
 pub use self::firewall::Firewall;
 use self::ingress::Ingress;
@@ -59,7 +62,9 @@ pub use self::ingress::is_ingress;
 use self::names::Naming;
 pub use self::objects::{Generated, document, prune};
 pub use self::samples::{Sample, Samples};
-pub use self::served::{Parallel, Report, Served, Settings, is_gateway_of, version};
+pub use self::served::{
+    ClassSettings, Parallel, Report, Served, Settings, WaitingHost, class_name_for, version,
+};
 use self::services::Services;
 use self::settings::{Annotated, Surroundings};
 pub use self::stores::config_maps_of;
@@ -70,6 +75,8 @@ pub use self::stores::config_maps_of;
 pub struct Options {
     /// The class of all Gateways.
     pub gateway_class: String,
+    /// The IngressClass, if it has its own address. It is a part of the name of each Gateway.
+    pub separate_class: Option<String>,
     /// Whether a namespace can add paths to a host of another one.
     pub shared_hosts: bool,
     /// The namespace and the name of the Secret for hosts without a certificate of their own.
@@ -91,6 +98,10 @@ pub struct Options {
 }
 
 impl Options {
+    fn gateway_name(&self, host: &str) -> String {
+        gateway_name_in(self.separate_class.as_deref(), host)
+    }
+
     /// [`Options::is_exact`] needs format level 4.
     fn mimics_nginx(&self) -> bool {
         self.is_exact && self.level >= Level::ACTIONS
@@ -101,6 +112,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             gateway_class: api::ingress::GATEWAY_CLASS.into(),
+            separate_class: None,
             shared_hosts: false,
             default_certificate: None,
             ignores_passthrough: false,

@@ -4,14 +4,17 @@
 //!   changed inputs of the index --> sites --derive--> objects with another hash --> index --> Dirty
 //! ```
 //!
-//! A *site* is the Ingresses of one tenant for one host. A *derived* object exists only in the operator. A *successor* is the Gateway of a
+//! A *site* is the Ingresses of one tenant for one host on one address. A *derived* object exists only in the operator. A *successor* is the Gateway of a
 //! user, usually from `shardway migrate`, that replaces the derived one.
 //!
 //! **Invariants**
 //! - All objects of a site change in one update, so they are in one revision.
 //! - After any sequence of updates, the index has the objects that one update would give it.
 //! - No object of a user is changed or removed.
+//! - The routes of an Ingress attach only to a Gateway with the address of its class.
 
+mod addresses;
+mod chart_values;
 mod controller_config;
 mod copies;
 mod derive;
@@ -27,16 +30,16 @@ use std::sync::Arc;
 
 use api::{GatewayKey, Kind, Name, ObjectKey};
 use api_snapshot::Level;
-use operator_index::host_names::gateway_name;
 use operator_index::{Dirty, Index, Multimap};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
 
-use self::controller_config::ControllerConfig;
+use self::addresses::Addresses;
+pub use self::chart_values::class_name_for;
 use self::derive::{Context, Derived, Documents, NewObjects};
-pub use self::report::{Report, is_gateway_of, version};
-pub use self::settings::Settings;
+pub use self::report::{Report, version};
 use self::settings::Site;
+pub use self::settings::{ClassSettings, Settings};
 use self::stored::Input;
 use crate::finding::{Finding, Findings, Verdict};
 use crate::stores::{MAP_ANNOTATIONS, config_maps_of};
@@ -65,17 +68,28 @@ const SITES_PER_THREAD: usize = 64;
 /// Calls a job with each number below a count, on several threads. The caller does the jobs that it leaves out.
 pub type Parallel = fn(usize, &(dyn Fn(usize) + Sync));
 
+/// A host of an Ingress whose conversion waits.
+pub struct WaitingHost<'a> {
+    /// The Ingress.
+    pub ingress: &'a ObjectKey,
+    /// Empty for the rules without a host.
+    pub host: &'a str,
+    /// The IngressClass, if it has its own address.
+    pub separate_class: Option<&'a str>,
+}
+
 /// The Ingresses that an installation serves. The default serves none. Memory: O(derived objects).
 #[derive(Debug, Default)]
 pub struct Served {
-    settings: Settings,
+    addresses: Addresses,
     parallel: Option<Parallel>,
-    config: ControllerConfig,
     /// The sites of each Ingress that is served.
     sites: BTreeMap<ObjectKey, Vec<Site>>,
     ingresses_by_site: Multimap<Site, ObjectKey>,
     /// The ConfigMaps that the annotations of a served Ingress name. Most have none.
     config_maps: BTreeMap<ObjectKey, Vec<ObjectKey>>,
+    /// Whether `config_maps` has other names than the source knows.
+    has_new_names: bool,
     derived: BTreeMap<Arc<Site>, Derived>,
     /// The sites that need each object.
     sites_by_object: Multimap<ObjectKey, Arc<Site>>,
@@ -103,8 +117,7 @@ impl Served {
         let index = Index::with_host_rights(Some(settings.host_rights()));
         (
             Self {
-                config: ControllerConfig::new(&settings),
-                settings,
+                addresses: Addresses::new(settings),
                 ..Self::default()
             },
             index,
@@ -121,22 +134,18 @@ impl Served {
         self.wanted_level = level;
     }
 
-    /// The ConfigMap of ingress-nginx.
-    pub fn config_map(&self) -> Option<&ObjectKey> {
-        self.settings.config_map.as_ref()
-    }
-
     /// All ConfigMaps that the source must read.
     pub fn named_objects(&self) -> impl Iterator<Item = &ObjectKey> {
-        self.config_map()
-            .into_iter()
-            .chain(self.config.header_maps())
-            .chain(self.config_maps.values().flatten())
+        let of_controllers = self.addresses.iter().flat_map(|address| {
+            let named = address.settings.config_map.iter();
+            named.chain(address.config.header_maps())
+        });
+        of_controllers.chain(self.config_maps.values().flatten())
     }
 
     /// Whether [`Served::named_objects`] has changed since the last call.
     pub fn take_named_objects_changed(&mut self) -> bool {
-        std::mem::take(&mut self.config.has_new_names)
+        self.addresses.take_new_names() | std::mem::take(&mut self.has_new_names)
     }
 
     /// Brings the derived objects up to date, and adds the changed ones to `dirty`. Returns the Ingresses whose reports may have changed.
@@ -189,11 +198,12 @@ impl Served {
     pub fn wait_for(&mut self, index: &mut Index, unread: &Unread) {
         self.apply_changed_inputs(index);
         let is_blocked = |namespace: &str, site: &Site| {
+            let gateway = self.addresses.of(site.class).gateway_name(&site.host);
             PREREQUISITES
                 .iter()
                 .any(|kind| unread.has_kind(*kind, namespace))
                 || unread.contains(&Kind::Namespace.object("", namespace))
-                || unread.contains(&Kind::Gateway.object(namespace, &gateway_name(&site.host)))
+                || unread.contains(&Kind::Gateway.object(namespace, &gateway))
         };
         let mut blocked = BTreeSet::new();
         // In a folder, the stored versions stand in for the objects of a broken file.
@@ -219,7 +229,7 @@ impl Served {
             self.outdated.extend(self.sites.values().flatten().cloned());
         }
         let mut waiting = BTreeMap::<_, BTreeSet<_>>::new();
-        for (ingress, host) in self.waiting() {
+        for WaitingHost { ingress, host, .. } in self.waiting() {
             let hosts = waiting.entry(ingress.namespace.clone()).or_default();
             hosts.insert(host.to_owned());
         }
@@ -236,11 +246,19 @@ impl Served {
 
     /// Whether any site is not converted, because an input is missing.
     pub fn has_waiting(&self) -> bool {
-        !self.blocked.is_empty() || self.do_all_wait() && !self.sites.is_empty()
+        let mut addresses = self.addresses.iter();
+        let lacks_config = addresses.any(|address| address.config.current.is_none());
+        !self.blocked.is_empty()
+            || (self.is_level_too_low || lacks_config)
+                && self
+                    .sites
+                    .values()
+                    .flatten()
+                    .any(|site| self.is_waiting(site))
     }
 
     /// The Ingresses that are not converted, once with each of their hosts. Cost, if there are any: O(Ingresses).
-    pub fn waiting(&self) -> impl Iterator<Item = (&ObjectKey, &str)> {
+    pub fn waiting(&self) -> impl Iterator<Item = WaitingHost<'_>> {
         let all = self
             .has_waiting()
             .then_some(&self.sites)
@@ -248,15 +266,17 @@ impl Served {
             .flatten();
         all.flat_map(|(ingress, sites)| sites.iter().map(move |site| (ingress, site)))
             .filter(|(_, site)| self.is_waiting(site))
-            .map(|(ingress, site)| (ingress, site.host.as_str()))
+            .map(|(ingress, site)| WaitingHost {
+                ingress,
+                host: &site.host,
+                separate_class: self.addresses.of(site.class).class.as_deref(),
+            })
     }
 
     fn is_waiting(&self, site: &Site) -> bool {
-        self.do_all_wait() || self.blocked.contains(site)
-    }
-
-    fn do_all_wait(&self) -> bool {
-        self.config.current.is_none() || self.is_level_too_low
+        self.addresses.of(site.class).config.current.is_none()
+            || self.is_level_too_low
+            || self.blocked.contains(site)
     }
 
     /// Marks the sites that depend on the changes of the index. Returns Ingresses whose reports may change in any case.
@@ -278,8 +298,10 @@ impl Served {
                 _ => {
                     self.mark_readers(&Input::Object(key.clone()));
                     reports_all |= self.is_config(&key);
-                    if self.config.update(&self.settings, index, &key) {
-                        self.outdated.extend(self.sites.values().flatten().cloned());
+                    for class in self.addresses.update(index, &key) {
+                        let sites = self.sites.values().flatten();
+                        self.outdated
+                            .extend(sites.filter(|site| site.class == class).cloned());
                     }
                 }
             }
@@ -322,9 +344,10 @@ impl Served {
     }
 
     fn assign_sites(&mut self, index: &Index, key: &ObjectKey, is_edited: bool) {
-        let served = index
-            .ingress_or_its_parts(key)
-            .filter(|ingress| self.settings.role(index, ingress).is_some());
+        let (ingress, settings) = (index.ingress_or_its_parts(key), self.addresses.settings());
+        let role = ingress.and_then(|ingress| settings.role(index, ingress.class.as_deref()));
+        let served = ingress.filter(|_| role.is_some());
+        let class = role.and_then(|(_, class)| class);
         let with_maps = served.filter(|ingress| {
             MAP_ANNOTATIONS
                 .iter()
@@ -336,11 +359,11 @@ impl Served {
                 &serde_json::from_str(&ingress.content).ok()?,
             ))
         });
-        self.config.has_new_names |= self.config_maps.remove(key) != maps;
+        self.has_new_names |= self.config_maps.remove(key) != maps;
         self.config_maps
             .extend(maps.map(|maps| (key.clone(), maps)));
         let hosts = served.into_iter().flat_map(|ingress| &ingress.hosts);
-        let new = Vec::from_iter(hosts.map(|host| Site::of(index, &key.namespace, host)));
+        let new = Vec::from_iter(hosts.map(|host| Site::of(index, &key.namespace, host, class)));
         if !is_edited && self.sites.get(key) == Some(&new) {
             return;
         }
@@ -351,11 +374,12 @@ impl Served {
             for site in sites {
                 self.ingresses_by_site.set(&site, key, is_member);
                 // The edits of a stranger must not cause work for all users of a common authorizer.
-                let is_trusted =
-                    |service: &ObjectKey| Site::of(index, &service.namespace, &site.host) == site;
+                let is_trusted = |service: &ObjectKey| {
+                    Site::of(index, &service.namespace, &site.host, site.class) == site
+                };
                 let concerns_all = !is_edited
                     || site.tenant.is_none()
-                    || self.settings.authorizers.iter().any(is_trusted);
+                    || settings.authorizers.iter().any(is_trusted);
                 let readers = self.sites_by_input.of(&Input::Host(site.host.clone()));
                 let concerned = readers.filter(|reader| {
                     concerns_all || reader.tenant.is_none() || reader.tenant == site.tenant
@@ -400,7 +424,8 @@ impl Served {
     }
 
     fn derive(&self, index: &Index, site: &Site, documents: &Documents) -> (Derived, NewObjects) {
-        let Some(config) = self
+        let address = self.addresses.of(site.class);
+        let Some(config) = address
             .config
             .current
             .as_ref()
@@ -409,9 +434,9 @@ impl Served {
             return Default::default();
         };
         let context = Context {
-            settings: &self.settings,
+            settings: &address.settings,
             config,
-            options: &self.settings.options(self.level),
+            options: &address.options(self.level),
             index,
             ingresses_by_site: &self.ingresses_by_site,
             successors: &self.successors,

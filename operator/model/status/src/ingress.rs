@@ -4,7 +4,7 @@ use api::condition::messages::is_waiting_for_address;
 use api::condition::{Reason, types};
 use api::ingress::annotations_of;
 use api::{FieldPath, Problem};
-use api::{Kind, ObjectKey, RouteKey};
+use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use operator_index::Index;
 use operator_ingress::{Finding, Report, Verdict};
 use operator_objects::spec::{BackendPolicy, Object};
@@ -38,7 +38,7 @@ pub fn ingress_defects(
     for gateway in &report.gateways {
         let found = match defects_of(&Kind::Gateway.object(&gateway.namespace, &gateway.name)) {
             Some(found) => found.into_iter().map(of_gateway).collect(),
-            None => vec![missing_class(index)],
+            None => vec![missing_class(index, gateway)],
         };
         if found.iter().any(|one| one.condition == types::ACCEPTED) {
             failed_gateways.push(format!(":{}:", gateway.name));
@@ -133,8 +133,10 @@ fn of_finding(finding: &Finding) -> Option<Defect> {
     })
 }
 
-fn missing_class(index: &Index) -> Defect {
-    let class = index.host_rights().map_or("", |rights| &rights.class);
+fn missing_class(index: &Index, gateway: &GatewayKey) -> Defect {
+    let class = index
+        .gateway(gateway)
+        .map_or("", |gateway| &gateway.class_name);
     let message = format!(
         "Ingresses need the GatewayClass {class} with a shared address; ask the platform team"
     );

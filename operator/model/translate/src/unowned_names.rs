@@ -73,6 +73,27 @@ impl UnownedNames {
             .is_some_and(|holder| view.tenant_of(&holder.namespace) == view.tenant_of(namespace))
     }
 
+    /// Whether all tenants share a name, and its holder uses it only for Ingresses on other addresses
+    /// than that of a Gateway. The Gateway then takes no request from the holder.
+    pub(crate) fn is_shared_across_addresses(
+        &self,
+        view: &Index,
+        name: &str,
+        gateway: &GatewayKey,
+    ) -> bool {
+        let own = view.gateway(gateway).map(|gateway| &gateway.class_name);
+        let applicants = self.applicants.of(name);
+        let mut holders = applicants
+            .filter(|key| self.is_held_by(view, name, key.namespace()))
+            .peekable();
+        view.is_shared_host(name)
+            && !self.reservations.by_name.contains_key(name)
+            && holders.peek().is_some()
+            && holders.all(|key| {
+                ingress_host(view, key).is_some_and(|other| Some(&other.class_name) != own)
+            })
+    }
+
     /// Whether a Gateway is the host of Ingresses, and its tenant holds the hostname or an alias.
     pub(crate) fn holds_hostname(&self, view: &Index, key: &GatewayKey) -> bool {
         let host = view.gateway_with_host_rights(key);

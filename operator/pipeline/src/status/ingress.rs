@@ -211,15 +211,12 @@ fn front<'a>(view: View<'a>, gateway: &GatewayKey) -> Option<&'a GatewayKey> {
 
 fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
     let index = view.planner.index();
-    let map = view
-        .planner
-        .versions()
-        .ingresses()
-        .config_map()
+    let map = report
+        .config_map
         .filter(|map| index.config_map(map).is_none());
     let cause = match map {
         Some(map) if !index.is_unread(map) => format!(
-            "{map} of ingress-nginx is missing, or outside the watched namespaces; restore it, or correct the value ingress.configMap of the chart"
+            "{map} of ingress-nginx is missing, or outside the watched namespaces; restore it, or correct the value ingress.configMap of the chart, or the configMap of its entry in ingress.classes"
         ),
         _ if view
             .planner

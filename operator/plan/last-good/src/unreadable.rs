@@ -7,8 +7,9 @@ use api::{
     GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey, TenantId,
 };
 use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
-use operator_index::host_names::{gateway_name, host_id};
+use operator_index::host_names::{gateway_name_in, host_id};
 use operator_index::{Index, Parent};
+use operator_ingress::WaitingHost;
 use operator_objects::Unread;
 use operator_objects::spec::Route;
 use operator_translate::status::{class_object, gateway_object, listener_set_object};
@@ -35,14 +36,19 @@ impl<'a> Unreadable<'a> {
         committed: &'a RoutingSnapshot,
         index: &'a Index,
         unread: &'a Unread,
-        waiting: impl Iterator<Item = (&'a ObjectKey, &'a str)>,
+        waiting: impl Iterator<Item = WaitingHost<'a>>,
         has_known_state: impl Fn(&ObjectKey) -> bool + 'a,
     ) -> Self {
         let mut waiting_tenants = BTreeMap::<_, BTreeSet<_>>::new();
         let mut waiting_ingresses = BTreeSet::new();
-        for (ingress, host) in waiting {
+        for WaitingHost {
+            ingress,
+            host,
+            separate_class,
+        } in waiting
+        {
             let tenant = (!index.is_shared_host(host)).then(|| index.tenant_of(&ingress.namespace));
-            let tenants = waiting_tenants.entry(host_id(&gateway_name(host)));
+            let tenants = waiting_tenants.entry(host_id(&gateway_name_in(separate_class, host)));
             tenants.or_default().insert(tenant);
             waiting_ingresses.insert(ingress);
         }

@@ -12,6 +12,7 @@ use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use operator_effects::Areas;
 use operator_index::{Multimap, Parent};
 use operator_last_good::committed::Spec;
+use operator_objects::spec::Ingress;
 use operator_objects::version::Version;
 use operator_translate::status::{gateway_object, is_true};
 use serde_json::Value;
@@ -64,15 +65,15 @@ impl Footprint {
                 &set.name,
             )))
         });
-        let hosts = [&live, &served]
-            .into_iter()
-            .flat_map(|version| ingress_hosts(key, version));
-        let of_hosts = hosts.filter_map(|host| {
-            store
-                .model()
-                .ingresses
-                .gateway_of(index, &key.namespace, host)
-                .cloned()
+        let ingresses = &store.model().ingresses;
+        let of_hosts = [&live, &served].into_iter().flat_map(|version| {
+            let class = Ingress::class_of(version.object());
+            let hosts = ingress_hosts(key, version).into_iter();
+            hosts.filter_map(move |host| {
+                ingresses
+                    .gateway_of(index, &key.namespace, class, host)
+                    .cloned()
+            })
         });
         let mut gateways: Vec<_> = of_sets.chain(of_hosts).collect();
         if let Some(route) = RouteKey::of(key).filter(|route| translation.falls_back(route)) {

@@ -5,7 +5,7 @@
 //! | a GatewayClass of another controller | our controller name, without parameters |
 //! | a Service without endpoints | an echo backend |
 //! | a Gateway with addresses that other machines can reach | only its loopback addresses, unless the user permits others |
-//! | an Ingress | a shared address, unless the folder has its class |
+//! | an Ingress | a shared address, and one for each class that has its own, unless the folder has their GatewayClasses |
 //! | no GatewayClass, Gateway, Service or Secret at all | a placeholder for each one that is referred to |
 //!
 //! A kind gets no placeholders while the folder has an object of it, and never again after such an object was in use. So a mistyped name or
@@ -80,6 +80,8 @@ pub(crate) struct Placeholders {
     is_loopback_only: bool,
     /// It stays true, because the output of `migrate` must keep the address of the Ingresses.
     has_had_ingress: bool,
+    /// The IngressClasses with their own addresses.
+    pub(crate) separate_classes: Vec<String>,
     objects: BTreeMap<ObjectKey, Value>,
     /// The placeholder Services of the last run. No file has defined them, so they stay beside a broken one.
     earlier_services: BTreeSet<ObjectKey>,
@@ -98,6 +100,7 @@ impl Placeholders {
             echo_backends: EchoBackends::new(echo_port),
             is_loopback_only,
             has_had_ingress: false,
+            separate_classes: Vec::new(),
             objects: BTreeMap::new(),
             earlier_services: BTreeSet::new(),
         }
@@ -237,10 +240,14 @@ impl Placeholders {
             ))
         });
         let mut objects: BTreeMap<ObjectKey, Value> = objects.take(PLACEHOLDERS_MAX).collect();
-        let class = Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS);
-        // Also beside a broken file, because folders hardly ever define this class, and all Ingresses need it.
-        if self.has_had_ingress && !is_present(&&class) {
-            objects.extend(placeholder_shared_address());
+        let separate = self.separate_classes.iter().map(|name| Some(name.as_str()));
+        for class in [None].into_iter().chain(separate) {
+            let address = placeholder_shared_address(class);
+            let [.., (gateway_class, _)] = &address;
+            // Also beside a broken file, because folders hardly ever define this class, and all Ingresses need it.
+            if self.has_had_ingress && !is_present(&gateway_class) {
+                objects.extend(address);
+            }
         }
         if objects == self.objects {
             return None;

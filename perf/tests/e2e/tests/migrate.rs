@@ -1,6 +1,7 @@
 //! Ingresses, and their output of `shardway migrate`, are served on a shared address and get real requests.
 
 mod annotations;
+mod classes;
 mod client_certificates;
 mod nginx;
 mod paths;

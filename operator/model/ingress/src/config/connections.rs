@@ -21,7 +21,7 @@ impl Keys<'_> {
         let header = self.restriction("forwarded-for-header", values::token);
         if has_proxy_protocol {
             policy["proxyProtocol"] = json!({"mode": "Required", "trustedCIDRs": proxies});
-            let message = "on a shared address, move proxyProtocol to a ClientPolicy for the Gateway `shared`";
+            let message = "on a shared address, move proxyProtocol to a ClientPolicy for the Gateway `shared`, or to the entry of ingress.classes";
             self.report("use-proxy-protocol", Verdict::Changed, message);
         }
         if trusts_scheme || (has_real_ip && !has_proxy_protocol) {

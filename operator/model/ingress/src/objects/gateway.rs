@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use api::Kind;
-use operator_index::host_names::gateway_name;
 use serde_json::json;
 
 use super::output::{Output, target_refs};
@@ -69,7 +68,7 @@ pub(super) fn add(host: &Host<'_>, options: &Options, output: &mut Output<'_>) -
         host.namespace,
         owner,
         Kind::Gateway,
-        &gateway_name(host.name),
+        &options.gateway_name(host.name),
         spec,
     )
 }

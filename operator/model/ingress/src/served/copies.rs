@@ -2,6 +2,7 @@
 
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::Index;
+use operator_index::host_names::host_id;
 
 use super::Served;
 use super::settings::Site;
@@ -12,26 +13,50 @@ impl Served {
     #[must_use]
     pub fn without_ingresses(&self) -> Self {
         Self {
-            settings: self.settings.clone(),
-            config: self.config.copy(&self.settings),
+            addresses: self.addresses.copy(),
             wanted_level: self.wanted_level,
             is_level_too_low: self.is_level_too_low,
             ..Self::default()
         }
     }
 
-    /// Whether an object is the ConfigMap of ingress-nginx or has its headers, so that all Ingresses depend on it.
+    /// Whether an object is a ConfigMap of ingress-nginx or has its headers, so that all Ingresses of an address depend on it.
     pub fn is_config(&self, key: &ObjectKey) -> bool {
-        self.config.key(&self.settings) == Some(key)
-            || self.config.header_maps().any(|map| map == key)
+        self.addresses.iter().any(|address| address.is_config(key))
     }
 
-    /// The Gateway that serves a host for the Ingresses of a namespace.
-    pub fn gateway_of(&self, index: &Index, namespace: &str, host: &str) -> Option<&GatewayKey> {
-        self.derived
-            .get(&Site::of(index, namespace, host))?
-            .gateway
-            .as_ref()
+    /// The Gateway that serves a host for the Ingresses of a namespace that name a class.
+    pub fn gateway_of(
+        &self,
+        index: &Index,
+        namespace: &str,
+        class: Option<&str>,
+        host: &str,
+    ) -> Option<&GatewayKey> {
+        let site = self.site(index, namespace, class, host);
+        self.derived.get(&site)?.gateway.as_ref()
+    }
+
+    /// Whether an Ingress in `namespace` with this class and host would use the Gateway. The Gateway
+    /// can be in another namespace.
+    pub fn is_gateway_of(
+        &self,
+        index: &Index,
+        gateway: &ObjectKey,
+        namespace: &str,
+        class: Option<&str>,
+        host: &str,
+    ) -> bool {
+        let site = self.site(index, namespace, class, host);
+        let name = self.addresses.of(site.class).gateway_name(host);
+        Kind::of(gateway) == Some(Kind::Gateway)
+            && (gateway.name == name.as_str() || gateway.name == host_id(&name).as_str())
+            && Site::of(index, &gateway.namespace, host, site.class) == site
+    }
+
+    fn site(&self, index: &Index, namespace: &str, class: Option<&str>, host: &str) -> Site {
+        let role = self.addresses.settings().role(index, class);
+        Site::of(index, namespace, host, role.and_then(|(_, number)| number))
     }
 
     /// The Ingresses of the hosts for which an object can be the successor. It can be in another namespace than the derived Gateway.
@@ -64,12 +89,13 @@ impl Served {
                         );
                     }
                     Input::Host(host) => {
-                        let authorizers = self.settings.authorizers.iter();
-                        let of_platform =
-                            authorizers.map(|service| Site::of(index, &service.namespace, host));
+                        let authorizers = self.addresses.settings().authorizers.iter();
+                        let of_platform = authorizers
+                            .map(|service| Site::of(index, &service.namespace, host, site.class));
                         let own = [site.tenant.clone(), None].map(|tenant| Site {
                             host: host.clone(),
                             tenant,
+                            class: site.class,
                         });
                         for other in of_platform.chain(own) {
                             inputs.extend(complete.ingresses_by_site.of(&other).cloned());

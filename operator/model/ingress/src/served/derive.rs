@@ -7,12 +7,12 @@ use std::rc::Rc;
 
 use api::ingress::DERIVED_GATEWAY_UID;
 use api::{GatewayKey, Kind, Name, ObjectKey, Timestamp};
-use operator_index::host_names::{gateway_name, spare_gateway_name};
+use operator_index::host_names::host_id;
 use operator_index::{Index, Multimap};
 use operator_objects::Document;
 use operator_objects::spec::{Object, ObjectRef};
 
-use super::settings::{Settings, Site};
+use super::settings::{ClassNumber, Settings, Site};
 use super::stored::{Input, Stored, ingress_document};
 use crate::Options;
 use crate::catalogue::Scope;
@@ -63,7 +63,7 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     pub(super) fn derive(self, site: &Site) -> (Derived, NewObjects) {
         let inputs = RefCell::new(BTreeSet::from([Input::Gateway(
-            gateway_name(&site.host).as_str().into(),
+            self.options.gateway_name(&site.host).as_str().into(),
         )]));
         let stores = Stored {
             index: self.index,
@@ -83,7 +83,7 @@ impl Context<'_> {
         for (host, namespace) in other_hosts(&site.host, &ingresses) {
             inputs.borrow_mut().insert(Input::Host(host.clone()));
             neighbours.extend(
-                self.trusted_site(&namespace, &host)
+                self.trusted_site(&namespace, &host, site.class)
                     .map(|other| (host, self.documents_of(&other))),
             );
         }
@@ -153,7 +153,7 @@ impl Context<'_> {
     }
 
     /// The site with a host on which an Ingress in `namespace` may rely. An Ingress of a stranger must not become its authorizer.
-    fn trusted_site(self, namespace: &str, host: &str) -> Option<Site> {
+    fn trusted_site(self, namespace: &str, host: &str, class: ClassNumber) -> Option<Site> {
         let of_platform = self
             .settings
             .authorizers
@@ -161,7 +161,7 @@ impl Context<'_> {
             .map(|service| service.namespace.as_str());
         let mut sites = of_platform
             .chain([namespace])
-            .map(|namespace| Site::of(self.index, namespace, host));
+            .map(|namespace| Site::of(self.index, namespace, host, class));
         sites.find(|site| self.ingresses_by_site.of(site).next().is_some())
     }
 
@@ -232,8 +232,13 @@ impl Context<'_> {
     fn successor(self, site: &Site) -> Option<GatewayKey> {
         let namesakes = self
             .successors
-            .of(&Name::from(gateway_name(&site.host).as_str()));
-        let own = namesakes.filter(|key| Site::of(self.index, &key.namespace, &site.host) == *site);
+            .of(&Name::from(self.options.gateway_name(&site.host).as_str()));
+        let own = namesakes.filter(|key| {
+            // On another address, it would show the Ingresses to other clients.
+            let gateway = self.index.gateway(key);
+            gateway.is_some_and(|gateway| gateway.class_name == self.options.gateway_class)
+                && Site::of(self.index, &key.namespace, &site.host, site.class) == *site
+        });
         own.min_by_key(|key| {
             self.index
                 .gateway(key)
@@ -243,10 +248,10 @@ impl Context<'_> {
     }
 
     fn own_gateway(self, host: &Host<'_>) -> GatewayKey {
-        let usual = GatewayKey::new(host.namespace, &gateway_name(host.name));
+        let usual = GatewayKey::new(host.namespace, &self.options.gateway_name(host.name));
         match self.index.gateway(&usual) {
             Some(other) if other.meta.uid != DERIVED_GATEWAY_UID => {
-                GatewayKey::new(host.namespace, &spare_gateway_name(host.name))
+                GatewayKey::new(host.namespace, &host_id(&usual.name))
             }
             _ => usual,
         }

@@ -40,9 +40,14 @@ impl Served {
             index,
             inputs: &RefCell::default(),
         };
+        // Ingresses that share hosts have one address.
+        let site = ingresses
+            .iter()
+            .find_map(|key| self.sites.get(key)?.first());
+        let address = self.addresses.of(site.and_then(|site| site.class));
         let around = Surroundings {
-            config: self.config.current.as_ref()?,
-            options: &self.settings.options(self.level),
+            config: address.config.current.as_ref()?,
+            options: &address.options(self.level),
             services: &stores.services(),
             stores: &stores,
         };

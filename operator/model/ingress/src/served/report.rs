@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::Index;
-use operator_index::host_names::{gateway_name, spare_gateway_name};
 
 use super::Served;
-use super::settings::{Role, Site};
+use super::settings::Role;
 use crate::finding::{Finding, Findings, Verdict};
 
 /// The result for one Ingress.
@@ -19,6 +18,8 @@ pub struct Report<'a> {
     pub is_adopted: bool,
     /// Whether a host is not converted, so that its committed version stays.
     pub is_waiting: bool,
+    /// The ConfigMap of ingress-nginx that the settings name for it.
+    pub config_map: Option<&'a ObjectKey>,
     /// Its own, and those of the ConfigMap that concern requests.
     pub findings: BTreeSet<&'a Finding>,
     /// One for each host that has a result.
@@ -35,14 +36,15 @@ pub fn version(content: &str) -> String {
 impl Served {
     /// `None` if the Ingress has no valid version, or belongs to another controller.
     pub fn report(&self, index: &Index, key: &ObjectKey) -> Option<Report<'_>> {
-        let (sites, role) = (
-            self.sites.get(key)?,
-            self.settings.role(index, index.ingress(key)?)?,
-        );
-        let of_config = self.config.findings.iter();
+        let (sites, ingress) = (self.sites.get(key)?, index.ingress(key)?);
+        let settings = self.addresses.settings();
+        let (role, class) = settings.role(index, ingress.class.as_deref())?;
+        let address = self.addresses.of(class);
+        let of_config = address.config.findings.iter();
         let mut report = Report {
             is_adopted: role == Role::Adopted,
-            is_status_writable: role == Role::Own || self.settings.writes_status,
+            is_status_writable: role == Role::Own || address.settings.writes_status,
+            config_map: address.settings.config_map.as_ref(),
             is_waiting: sites.iter().any(|site| self.is_waiting(site)),
             findings: of_config
                 .filter(|one| ![Verdict::Equal, Verdict::Ignored].contains(&one.verdict))
@@ -87,7 +89,12 @@ impl Served {
             .ingress(key)
             .into_iter()
             .chain(rejected)
-            .any(|ingress| self.settings.role(index, ingress).is_some())
+            .any(|ingress| {
+                self.addresses
+                    .settings()
+                    .role(index, ingress.class.as_deref())
+                    .is_some()
+            })
     }
 
     /// The Ingresses whose status depends on that of an object.
@@ -110,14 +117,4 @@ impl Served {
 fn findings_of<'a>(all: &'a Findings, ingress: &ObjectKey) -> impl Iterator<Item = &'a Finding> {
     all.range(Finding::new(ingress, "", Verdict::Equal, "")..)
         .take_while(move |one| one.object == *ingress)
-}
-
-/// Whether an Ingress in `namespace` with this host would use the Gateway. The Gateway can be in another namespace.
-pub fn is_gateway_of(index: &Index, gateway: &ObjectKey, namespace: &str, host: &str) -> bool {
-    let site = |namespace| Site::of(index, namespace, host);
-    Kind::of(gateway) == Some(Kind::Gateway)
-        && [gateway_name(host), spare_gateway_name(host)]
-            .iter()
-            .any(|name| gateway.name == name.as_str())
-        && site(gateway.namespace.as_str()) == site(namespace)
 }

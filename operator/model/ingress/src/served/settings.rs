@@ -1,9 +1,10 @@
 //! Which Ingresses an installation serves, and what they may do.
 
+use api::ingress::for_class;
 use api::{ObjectKey, TenantId};
 use api_snapshot::Level;
 use operator_index::{HostRights, Index};
-use operator_objects::spec::{Ingress, IngressClass};
+use operator_objects::spec::IngressClass;
 
 use crate::{Firewall, Options};
 
@@ -39,6 +40,40 @@ pub struct Settings {
     pub is_exact: bool,
     /// For `up` and `check`: all classes are served, rules need no host, and the ConfigMap is found by its name.
     pub is_local: bool,
+    /// The IngressClasses with their own addresses. They are served without `adopted_classes`.
+    pub classes: Vec<ClassSettings>,
+    /// Whether all `adopted_classes` are meant to have the same clients.
+    pub wants_one_address: bool,
+}
+
+/// An IngressClass with its own address. These settings replace those of the installation.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ClassSettings {
+    /// Its name, which is a DNS label.
+    pub name: String,
+    /// Further IngressClasses on this address.
+    pub aliases: Vec<String>,
+    /// Whether the Ingresses without a class are on this address.
+    pub adopts_classless: bool,
+    /// Whether its adopted Ingresses get `status.loadBalancer`, whatever the installation says.
+    pub writes_status: bool,
+    /// See [`Settings::config_map`].
+    pub config_map: Option<ObjectKey>,
+    /// See [`Settings::default_certificate`].
+    pub default_certificate: Option<ObjectKey>,
+    /// See [`Settings::ignores_passthrough`].
+    pub ignores_passthrough: bool,
+}
+
+/// A position in [`Settings::classes`]. `None` stands for the shared address.
+pub(super) type ClassNumber = Option<u8>;
+
+impl ClassSettings {
+    /// Its name and its aliases.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        let all = std::iter::once(&self.name).chain(&self.aliases);
+        all.map(String::as_str)
+    }
 }
 
 /// Why an Ingress is served.
@@ -48,18 +83,20 @@ pub(super) enum Role {
     Adopted,
 }
 
-/// The Ingresses that are converted together: those of one tenant for one host. So no tenant can change the objects of another one. If
+/// The Ingresses that are converted together: those of one tenant for one host on one address. So no tenant can change the objects of another one. If
 /// several sites have one host, translate decides which Gateway gets the name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Site {
     pub(super) host: String,
     /// `None` if all tenants share the host.
     pub(super) tenant: Option<TenantId>,
+    pub(super) class: ClassNumber,
 }
 
 impl Site {
-    pub(super) fn of(index: &Index, namespace: &str, host: &str) -> Self {
+    pub(super) fn of(index: &Index, namespace: &str, host: &str, class: ClassNumber) -> Self {
         Self {
+            class,
             host: host.to_owned(),
             tenant: (!index.is_shared_host(host)).then(|| index.tenant_of(namespace)),
         }
@@ -76,11 +113,51 @@ impl Settings {
         }
     }
 
-    /// The options for one site.
-    pub(super) fn options(&self, level: Level) -> Options {
+    /// Whether classes of other controllers are named, so that the remaining ones are not served.
+    pub fn chooses_classes(&self) -> bool {
+        self.adopts_classless || !self.adopted_classes.is_empty() || !self.classes.is_empty()
+    }
+
+    /// The entry of `classes` for an IngressClass, or for Ingresses without one.
+    pub fn separate_class(&self, name: Option<&str>) -> Option<&ClassSettings> {
+        self.classes.get(usize::from(self.class_number(name)?))
+    }
+
+    /// The adopted classes on the shared address, if there are several and that may be a mistake.
+    /// With ingress-nginx, each of them can have had other clients.
+    pub fn merged_classes(&self) -> Vec<&str> {
+        let adopted = self.adopted_classes.iter().map(String::as_str);
+        let mut merged: Vec<&str> = adopted
+            .filter(|name| self.class_number(Some(name)).is_none())
+            .collect();
+        merged.sort_unstable();
+        merged.dedup();
+        if merged.len() < 2 || self.wants_one_address {
+            merged.clear();
+        }
+        merged
+    }
+
+    /// The settings for the Ingresses of one of the `classes`.
+    #[must_use]
+    pub fn of_class(&self, class: &ClassSettings) -> Self {
+        Self {
+            gateway_class: for_class(&self.gateway_class, Some(&class.name)),
+            writes_status: self.writes_status || class.writes_status,
+            config_map: class.config_map.clone(),
+            default_certificate: class.default_certificate.clone(),
+            ignores_passthrough: class.ignores_passthrough,
+            classes: Vec::new(),
+            ..self.clone()
+        }
+    }
+
+    /// The options for one site. `separate_class` is the one whose settings these are.
+    pub(super) fn options(&self, separate_class: Option<&str>, level: Level) -> Options {
         let default_certificate = self.default_certificate.as_ref();
         Options {
             gateway_class: self.gateway_class.clone(),
+            separate_class: separate_class.map(str::to_owned),
             // A site has only the namespaces that may share its host.
             shared_hosts: true,
             default_certificate: default_certificate
@@ -96,28 +173,43 @@ impl Settings {
     }
 
     pub(super) fn host_rights(&self) -> HostRights {
+        let separate_classes = self.classes.iter().map(|class| {
+            let gateway_class = for_class(&self.gateway_class, Some(&class.name));
+            (gateway_class, class.name.clone())
+        });
         HostRights {
             class: self.gateway_class.clone(),
+            separate_classes: separate_classes.collect(),
             can_catch_all: self.shared_hosts || self.is_local,
             shares_hosts: self.shared_hosts,
         }
     }
 
-    /// `None` for an Ingress of another controller.
-    pub(super) fn role(&self, index: &Index, ingress: &Ingress) -> Option<Role> {
-        let name = ingress.class.as_ref();
+    /// Why and where the Ingresses that name a class are served. `None` for those of another
+    /// controller.
+    pub(super) fn role(&self, index: &Index, name: Option<&str>) -> Option<(Role, ClassNumber)> {
         let is_its =
-            |class: &IngressClass| name.map_or(class.is_default, |name| class.meta.name == *name);
-        if self.is_local
-            || index
-                .ingress_classes()
-                .any(|class| is_its(class) && class.controller == api::controller_name())
-        {
-            return Some(Role::Own);
+            |class: &IngressClass| name.map_or(class.is_default, |name| class.meta.name == name);
+        let mut classes = index.ingress_classes();
+        let own = classes.find(|class| is_its(class) && class.controller == api::controller_name());
+        let number = self
+            .class_number(name)
+            .or_else(|| self.class_number(Some(&own?.meta.name)));
+        if self.is_local || own.is_some() {
+            return Some((Role::Own, number));
         }
-        name.map_or(self.adopts_classless, |name| {
-            self.adopted_classes.contains(name)
-        })
-        .then_some(Role::Adopted)
+        let is_adopted = name.map_or(self.adopts_classless, |name| {
+            self.adopted_classes.iter().any(|adopted| adopted == name)
+        });
+        (is_adopted || number.is_some()).then_some((Role::Adopted, number))
+    }
+
+    fn class_number(&self, name: Option<&str>) -> ClassNumber {
+        let position = self.classes.iter().position(|class| {
+            name.map_or(class.adopts_classless, |name| {
+                class.names().any(|own| own == name)
+            })
+        });
+        position?.try_into().ok()
     }
 }

@@ -291,14 +291,17 @@ impl<'a> Admission<'a> {
             .view
             .host_rights()
             .is_some_and(|rights| rights.can_catch_all);
+        let names = self.taken.unowned_names;
         let text = match name == ANY_HOST && !can_catch_all {
             true if self.is_of_platform => return Ok(()),
             true => "only the platform can take the requests for all hosts; name a host".to_owned(),
             false
-                if self
-                    .taken
-                    .unowned_names
-                    .is_held_by(self.view, name, user.namespace) =>
+                if names.is_held_by(self.view, name, user.namespace)
+                    || names.is_shared_across_addresses(
+                        self.view,
+                        name,
+                        &self.claimant.gateway,
+                    ) =>
             {
                 return Ok(());
             }

@@ -2,7 +2,7 @@
 
 use api::{GatewayKey, TenantId};
 use operator_index::Index;
-use operator_index::host_names::{gateway_name, host_id};
+use operator_index::host_names::{gateway_name_in, host_id};
 
 use super::{QuotaKind, QuotaObject, Quotas, Room};
 
@@ -49,8 +49,12 @@ impl Quotas {
 
 /// Whether a Gateway has a shared host, and is named after it. With any other name, it could take the room of an owned host.
 fn is_shared(view: &Index, key: &GatewayKey) -> bool {
-    let listeners = view.gateway(key).into_iter().flat_map(|of| &of.listeners);
-    let mut hosts = listeners.map(|listener| listener.hostname.as_deref().unwrap_or_default());
-    hosts
-        .any(|host| view.is_shared_host(host) && host_id(&gateway_name(host)) == host_id(&key.name))
+    let Some((gateway, rights)) = view.gateway(key).zip(view.host_rights()) else {
+        return false;
+    };
+    let class = rights.separate_class_of(gateway);
+    gateway.listeners.iter().any(|listener| {
+        let host = listener.hostname.as_deref().unwrap_or_default();
+        view.is_shared_host(host) && host_id(&gateway_name_in(class, host)) == host_id(&key.name)
+    })
 }

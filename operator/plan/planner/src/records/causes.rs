@@ -123,7 +123,7 @@ impl<'a> Records<'a> {
     fn waiting_ingresses(&self) -> &BTreeSet<&'a ObjectKey> {
         self.waiting_ingresses.get_or_init(|| {
             let waiting = self.versions.ingresses().waiting();
-            waiting.map(|(ingress, _)| ingress).collect()
+            waiting.map(|host| host.ingress).collect()
         })
     }
 

@@ -1,5 +1,7 @@
 //! Served Ingresses: who gets a host, and what a restart changes.
 
+mod classes;
+
 use api::Kind;
 use api_snapshot::GatewayEntry;
 use operator_neighbourhood::Drafts;
@@ -438,7 +440,7 @@ fn the_draft_of_a_successor_takes_over_its_host() {
         assert_eq!(
             scratch
                 .ingresses
-                .gateway_of(&scratch.index, "a", "shop.test"),
+                .gateway_of(&scratch.index, "a", Some("nginx"), "shop.test"),
             Some(&api::GatewayKey::new(namespace, "shop.test"))
         );
     }

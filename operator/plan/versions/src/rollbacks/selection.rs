@@ -91,7 +91,7 @@ impl Selection {
                 context.committed_version(key),
             ]
         };
-        let selected = with_targets(index, changed.keys().copied(), targets, versions);
+        let selected = with_targets(context, changed.keys().copied(), targets, versions);
         for (&key, spec) in &changed {
             let [old, new] = versions(key);
             if context.has_same_effect(key, &old, &new) {
@@ -142,7 +142,7 @@ impl Selection {
                 holds.live_version(context.store, key),
             ]
         };
-        for key in with_targets(context.index, held.map(|(key, _)| key), targets, versions) {
+        for key in with_targets(context, held.map(|(key, _)| key), targets, versions) {
             if !holds.is_pinned(key) {
                 self.notes
                     .push(format!("{key} leaves its stage or its batch"));

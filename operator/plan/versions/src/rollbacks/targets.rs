@@ -4,14 +4,16 @@ use std::collections::BTreeSet;
 
 use api::{GatewayKey, Kind, ObjectKey};
 use operator_index::Index;
+use operator_objects::spec::Ingress;
 use operator_objects::version::Version;
 
+use crate::context::Context;
 use crate::footprint::ingress_hosts;
 
 /// The targets, the routes and Ingresses of those that are Gateways, and the filters and policies
 /// of all these.
 pub(super) fn with_targets<'a>(
-    index: &Index,
+    context: Context<'_>,
     keys: impl Iterator<Item = &'a ObjectKey> + Clone,
     targets: &[ObjectKey],
     versions: impl Fn(&ObjectKey) -> [Version; 2],
@@ -19,12 +21,14 @@ pub(super) fn with_targets<'a>(
     if targets.is_empty() {
         return keys.collect();
     }
+    let (index, ingresses) = (context.index, &context.store.model().ingresses);
     let with_sets = with_listener_sets(index, targets);
     let is_attached = |key: &ObjectKey, version: &Version| {
+        let class = Ingress::class_of(version.object());
         let has_host = |host| {
             targets
                 .iter()
-                .any(|target| operator_ingress::is_gateway_of(index, target, &key.namespace, host))
+                .any(|target| ingresses.is_gateway_of(index, target, &key.namespace, class, host))
         };
         let parents = version.references("parentRefs", &key.namespace);
         parents.iter().any(|parent| with_sets.contains(parent))

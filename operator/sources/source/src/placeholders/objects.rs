@@ -35,10 +35,12 @@ pub(super) fn placeholder<'a>(
     Some(with_metadata(key, object))
 }
 
-/// The classes and the Gateway of a shared address for Ingresses.
-pub fn placeholder_shared_address() -> [(ObjectKey, Value); 3] {
+/// The objects of a shared address for Ingresses, or of the address of one IngressClass. The last one
+/// is the GatewayClass of the hosts.
+pub fn placeholder_shared_address(class: Option<&str>) -> [(ObjectKey, Value); 3] {
     const DOMAIN: &str = "*.shardway.invalid";
-    let front = Kind::Gateway.object("shardway-system", "ingress");
+    let name = |base: &str| api::ingress::for_class(base, class);
+    let front = Kind::Gateway.object("shardway-system", &name("ingress"));
     let parameters = json!({"group": front.group, "kind": front.kind, "namespace": front.namespace, "name": front.name});
     let listeners = json!([
         {"name": "http", "protocol": "HTTP", "port": 80, "hostname": DOMAIN},
@@ -54,7 +56,7 @@ pub fn placeholder_shared_address() -> [(ObjectKey, Value); 3] {
             json!({"gatewayClassName": own_class().name, "listeners": listeners}),
         ),
         (
-            Kind::GatewayClass.object("", api::ingress::GATEWAY_CLASS),
+            Kind::GatewayClass.object("", &name(api::ingress::GATEWAY_CLASS)),
             json!({"controllerName": api::controller_name(), "parametersRef": parameters}),
         ),
     ];

@@ -1,0 +1,67 @@
+//! The flags with which `check`, `migrate` and `up` take the chart's settings for Ingresses.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, anyhow, ensure};
+use operator_ingress::Settings;
+use serde_json::{Value, json};
+
+use crate::helm_values::{merge, parameter, set, split};
+use crate::input::parse_settings;
+use crate::offline::ingress_settings;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ChartFlags {
+    /// Take the settings for Ingresses from a file with the values of Shardway's chart, such as the output of `survey`. Can be repeated
+    #[arg(long, value_name = "FILE")]
+    settings: Vec<PathBuf>,
+    /// A setting for Ingresses, as for helm: ingress.exact=true. Can be repeated
+    #[arg(long, value_name = "ingress.NAME=VALUE")]
+    set: Vec<String>,
+}
+
+/// The values that these flags give.
+pub(crate) struct ChartValues {
+    /// `ingress`, which is valid. `None` without the flags.
+    pub(crate) ingress: Option<Value>,
+    /// The settings of `up`, with `ingress`.
+    pub(crate) settings: Settings,
+    /// `sharedAddress.className`.
+    pub(crate) gateway_class: Option<String>,
+}
+
+impl ChartFlags {
+    pub(crate) fn read(&self) -> anyhow::Result<ChartValues> {
+        let mut values = json!({});
+        for path in &self.settings {
+            let text = std::fs::File::open(path).and_then(api_yaml::read);
+            let text = text.with_context(|| format!("read {}", path.display()))?;
+            let own = parse_settings(&text);
+            ensure!(
+                own["ingress"].is_object(),
+                "{} is not YAML with the field `ingress`; pass the values of Shardway's chart",
+                path.display()
+            );
+            merge(&mut values, &own);
+        }
+        for entry in self.set.iter().flat_map(|text| split(text, ',')) {
+            let parts = entry.split_once('=');
+            let (path, text) = parts
+                .filter(|(path, _)| path.starts_with("ingress."))
+                .with_context(|| format!("--set {entry}: write ingress.NAME=VALUE"))?;
+            set(&mut values, path, parameter(text)).map_err(|error| anyhow!(error))?;
+        }
+        let (ingress, mut settings) = (values.get("ingress").cloned(), ingress_settings());
+        if let Some(ingress) = &ingress {
+            settings
+                .apply_values(ingress)
+                .map_err(|error| anyhow!(error))?;
+        }
+        let gateway_class = values["sharedAddress"]["className"].as_str();
+        Ok(ChartValues {
+            ingress,
+            settings,
+            gateway_class: gateway_class.map(str::to_owned),
+        })
+    }
+}

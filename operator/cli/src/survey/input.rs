@@ -1,0 +1,209 @@
+//! Reads the objects of a survey, from a cluster or from files.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{Context, anyhow, bail, ensure};
+use api::{Kind, ObjectKey};
+use operator_ingress::{config_maps_of, header_maps, is_ingress};
+use operator_objects::{Document, Unused};
+use serde_json::Value;
+
+use super::Decisions;
+use crate::cluster::Cluster;
+use crate::foreign::list_policies;
+use crate::input::variables::StandIns;
+use crate::input::{File, Invalid, Repository, Role, load};
+use crate::nginx::{Controller, Source, add_config_maps, releases};
+use crate::objects::plain;
+
+#[derive(Default)]
+pub(super) struct Input {
+    pub(super) documents: Vec<Document>,
+    /// Whether an object that `documents` lacks does not exist.
+    pub(super) is_complete: bool,
+    /// The texts in `documents` that stand for variables.
+    pub(super) stand_ins: StandIns,
+    /// The objects that are invalid or defined twice, each with its message.
+    unreadable: BTreeMap<ObjectKey, String>,
+}
+
+impl Input {
+    pub(super) async fn from_cluster(
+        cluster: &Cluster,
+        decisions: &mut Decisions,
+    ) -> anyhow::Result<Self> {
+        let mut documents = Vec::new();
+        for (group, kind, path) in [
+            ("apps", "Deployment", "/apis/apps/v1/deployments?"),
+            ("apps", "DaemonSet", "/apis/apps/v1/daemonsets?"),
+            ("", "Service", "/api/v1/services?"),
+            (
+                api::ingress::GROUP,
+                "IngressClass",
+                "/apis/networking.k8s.io/v1/ingressclasses?",
+            ),
+            (
+                api::ingress::GROUP,
+                "Ingress",
+                "/apis/networking.k8s.io/v1/ingresses?",
+            ),
+        ] {
+            let listed = cluster.documents(group, kind, path).await;
+            documents
+                .extend(listed.with_context(|| format!("list the kind {kind} in all namespaces"))?);
+        }
+        let controllers = Controller::all_in(&documents);
+        let named = controllers
+            .iter()
+            .filter_map(Controller::config_map)
+            .collect();
+        add_config_maps(cluster, named, &mut documents).await?;
+        let named = documents.iter().flat_map(|document| {
+            if is_ingress(document) {
+                config_maps_of(&document.namespace, &document.object)
+            } else {
+                header_maps(document)
+            }
+        });
+        let named = named.collect();
+        add_config_maps(cluster, named, &mut documents).await?;
+        let policies = Box::pin(list_policies(cluster, None, true)).await;
+        if !policies.unread.is_empty() {
+            decisions.problem(format!(
+                "these cannot be listed, and can restrict requests: {}; use an account that can list them",
+                policies.unread.join(", ")
+            ));
+        }
+        documents.extend(policies.documents);
+        Ok(Self {
+            documents,
+            is_complete: true,
+            ..Self::default()
+        })
+    }
+
+    pub(super) fn from_files(
+        repository: &Repository,
+        paths: &[PathBuf],
+        decisions: &mut Decisions,
+    ) -> anyhow::Result<Self> {
+        let (_, read) = repository.read(&[], paths)?;
+        if let Some((name, error)) = read.failures.first_key_value() {
+            bail!("{name} cannot be rendered, and may have Ingresses or a controller: {error}");
+        }
+        let files: Vec<&File> = read.files().collect();
+        if let Some(file) = files.iter().find(|file| needs_rendering(file)) {
+            bail!(
+                "Kustomize or Helm decides what becomes of {}; pass --render",
+                file.shown
+            );
+        }
+        let mut input = Self::default();
+        let loaded = load(&files, &mut input.stand_ins);
+        for invalid in loaded.invalid {
+            ensure!(!may_matter(&invalid), "{}", invalid.problem);
+            let message = invalid.problem.to_string();
+            input
+                .unreadable
+                .extend(invalid.problem.object.map(|key| (key, message)));
+        }
+        input.documents = loaded.documents.into_values().collect();
+        let written = files.iter().flat_map(|file| file.objects());
+        for document in written.filter(|own| Unused::of(&own.group, &own.kind).is_some()) {
+            input.add(document.clone())?;
+        }
+        input.add_releases(&files, decisions)?;
+        let hidden = files
+            .iter()
+            .flat_map(|file| file.objects())
+            .filter(|own| may_make_ingresses(own));
+        let hidden: Vec<String> = hidden.map(|release| release.key().to_string()).collect();
+        if let Some(first) = hidden
+            .first()
+            .or(read.omitted.first().map(|(folder, _)| folder))
+        {
+            decisions.ask(format!(
+                "the Ingresses of charts that are not rendered are not examined, such as those of {first}; pass --charts or --pull-from, or survey the cluster"
+            ));
+        }
+        Ok(input)
+    }
+
+    /// Fails if the files have an object only in an invalid form, or in two forms.
+    pub(super) fn ensure_readable(&self, key: &ObjectKey) -> anyhow::Result<()> {
+        let message = self.unreadable.get(key);
+        message.map_or(Ok(()), |message| Err(anyhow!("{message}")))
+    }
+
+    fn add_releases(&mut self, files: &[&File], decisions: &mut Decisions) -> anyhow::Result<()> {
+        let sources = files
+            .iter()
+            .flat_map(|file| Source::all_in(&file.shown, &file.documents));
+        let written: Vec<ObjectKey> = self.documents.iter().map(Document::key).collect();
+        for release in releases(&sources.collect::<Vec<_>>()) {
+            let made = release
+                .documents()
+                .map_err(|error| anyhow!("{error}; add the missing part, or survey the cluster"))?;
+            if release.name.is_none() || release.namespace.is_none() {
+                decisions.ask(format!(
+                    "{} does not tell the name or the namespace of its release, so ingress-nginx is assumed; check configMap in the values",
+                    release.origin
+                ));
+            }
+            for document in made.into_iter().filter(|own| !written.contains(&own.key())) {
+                self.add(document)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails for a second version of a controller.
+    fn add(&mut self, document: Document) -> anyhow::Result<()> {
+        let is_part = Controller::of(&document).is_some() || document.group.is_empty();
+        let key = document.key();
+        let first = is_part.then(|| {
+            self.documents
+                .iter()
+                .find(|own| own.name == document.name && own.key() == key)
+        });
+        match first.flatten() {
+            Some(first) if first.object == document.object => {}
+            Some(_) if Controller::of(&document).is_some() || Kind::of(&key).is_some() => {
+                bail!("{key} has two versions; survey one environment at a time, or pass --render");
+            }
+            _ => self.documents.push(document),
+        }
+        Ok(())
+    }
+}
+
+/// Whether a file has an Ingress or a controller that a renderer can change.
+fn needs_rendering(file: &File) -> bool {
+    file.role != Role::Applied
+        && (has_ingress(&file.text) || file.objects().any(|own| Controller::of(own).is_some()))
+}
+
+/// Whether an unreadable document can be an Ingress, a class, or a release of ingress-nginx.
+fn may_matter(invalid: &Invalid) -> bool {
+    let kind = invalid.problem.object.as_ref().and_then(Kind::of);
+    match &invalid.content {
+        Value::String(text) => has_ingress(text) || text.contains("chart: ingress-nginx"),
+        content => {
+            matches!(kind, Some(Kind::Ingress | Kind::IngressClass)) || content["kind"] == "Ingress"
+        }
+    }
+}
+
+fn has_ingress(text: &str) -> bool {
+    text.lines().any(|line| line.trim_end() == "kind: Ingress")
+}
+
+/// Whether an object installs a chart whose values mention an Ingress.
+fn may_make_ingresses(document: &Document) -> bool {
+    let is_deployer = ["HelmRelease", "Application", "HelmChart"].contains(&document.kind.as_str());
+    is_deployer && {
+        let spec = plain(&document.object["spec"]);
+        spec.contains("\"ingress\":") || spec.contains("ingress:")
+    }
+}

@@ -1,0 +1,457 @@
+//! `shardway survey` for files, and the commands that take its values.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+/// A folder with files, each of which has some documents.
+struct Folder(TempDir);
+
+struct Output {
+    code: i32,
+    stdout: String,
+    stderr: String,
+}
+
+impl Folder {
+    fn new(files: &[(&str, &[Value])]) -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        for (name, documents) in files {
+            let texts = documents
+                .iter()
+                .map(|document| format!("---\n{document}\n"));
+            folder.write(&format!("repo/{name}"), &texts.collect::<String>());
+        }
+        folder
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        let path = self.0.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+
+    fn run(&self, line: &str) -> Output {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_shardway"));
+        let output = command
+            .current_dir(&self.0)
+            .args(line.split(' '))
+            .output()
+            .unwrap();
+        Output {
+            code: output.status.code().unwrap(),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+
+    /// Returns the values, which it also saves as `values.yaml`, and the output.
+    fn survey(&self) -> (Value, Output) {
+        let output = self.run("survey repo");
+        self.write("values.yaml", &output.stdout);
+        (
+            serde_saphyr::from_str(&output.stdout).unwrap_or_default(),
+            output,
+        )
+    }
+}
+
+fn ingress(name: &str, class: &str, annotations: &Value) -> Value {
+    let all = annotations.as_object().unwrap().iter();
+    let annotations: Value = all
+        .map(|(name, value)| (format!("nginx.ingress.kubernetes.io/{name}"), value.clone()))
+        .collect();
+    let path = json!({"path": "/", "pathType": "Prefix", "backend": {"service": {"name": "app", "port": {"number": 80}}}});
+    json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
+        "metadata": {"namespace": "apps", "name": name, "annotations": annotations},
+        "spec": {"ingressClassName": class, "rules": [{"host": format!("{name}.test"), "http": {"paths": [path]}}]},
+    })
+}
+
+fn app() -> Value {
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": {"namespace": "apps", "name": "app"}, "spec": {"ports": [{"port": 80}]}})
+}
+
+fn shop() -> [Value; 2] {
+    [ingress("shop", "nginx", &json!({})), app()]
+}
+
+fn release(name: &str, values: &Value) -> Value {
+    json!({
+        "apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"namespace": "edge", "name": name},
+        "spec": {"chart": {"spec": {"chart": "ingress-nginx"}}, "values": values},
+    })
+}
+
+fn with_allowlist() -> Value {
+    json!({"controller": {"config": {"whitelist-source-range": "192.0.2.0/24"}}})
+}
+
+fn two_controllers() -> Folder {
+    let class = |name: &str| json!({"name": name, "controllerValue": format!("k8s.io/{name}")});
+    let internal = json!({"controller": {
+        "ingressClassResource": class("internal"),
+        "config": {"whitelist-source-range": "10.0.0.0/8", "use-proxy-protocol": true, "proxy-real-ip-cidr": "10.1.0.0/16"},
+        "service": {
+            "externalTrafficPolicy": "Local", "loadBalancerSourceRanges": ["10.0.0.0/8"],
+            "annotations": {
+                "service.beta.kubernetes.io/azure-load-balancer-internal": true,
+                "service.beta.kubernetes.io/azure-load-balancer-ipv4": "10.0.0.9",
+                "external-dns.alpha.kubernetes.io/hostname": "internal.test",
+            },
+        },
+    }});
+    let external = json!({"controller": {
+        "ingressClassResource": class("external"),
+        "extraArgs": {"default-ssl-certificate": "edge/wildcard", "enable-ssl-passthrough": ""},
+    }});
+    let login = json!({"auth-url": "http://login.auth.svc.cluster.local:4180/check"});
+    let mut service = app();
+    (service["metadata"], service["spec"]["ports"][0]["port"]) =
+        (json!({"namespace": "auth", "name": "login"}), json!(4180));
+    Folder::new(&[
+        (
+            "nginx.yaml",
+            &[
+                release("internal", &internal),
+                release("external", &external),
+            ],
+        ),
+        (
+            "apps.yaml",
+            &[
+                ingress("admin", "internal", &json!({})),
+                ingress("shop", "external", &login),
+                app(),
+                service,
+            ],
+        ),
+    ])
+}
+
+#[test]
+fn each_controller_becomes_a_class_with_its_own_address() {
+    let (values, output) = two_controllers().survey();
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let expected = json!({
+        "exact": true, "sharedHosts": true, "authorizers": ["auth/login"],
+        "classes": [
+            {
+                "name": "internal", "configMap": "edge/internal-ingress-nginx-controller", "ignorePassthrough": true,
+                "proxyProtocol": {"mode": "Required", "trustedCIDRs": ["10.1.0.0/16"]},
+                "service": {
+                    "type": "LoadBalancer", "externalTrafficPolicy": "Local", "loadBalancerSourceRanges": ["10.0.0.0/8"],
+                    "annotations": {"service.beta.kubernetes.io/azure-load-balancer-internal": "true"},
+                },
+            },
+            {
+                "name": "external", "configMap": "edge/external-ingress-nginx-controller", "ignorePassthrough": false,
+                "defaultCertificate": "edge/wildcard", "service": {"type": "LoadBalancer"},
+            },
+        ],
+    });
+    assert_eq!(values["ingress"], expected);
+    let decisions: Vec<_> = output
+        .stderr
+        .lines()
+        .filter(|line| line.starts_with("decide:"))
+        .collect();
+    assert!(
+        matches!(decisions[..], [only] if only.contains("10.0.0.9")),
+        "{decisions:?}"
+    );
+}
+
+#[test]
+fn check_and_migrate_keep_the_classes_apart_with_the_values() {
+    let folder = two_controllers();
+    let merged = folder.run("check repo").stdout;
+    assert!(
+        merged.contains("the classes external and internal would have one address"),
+        "{merged}"
+    );
+    assert!(
+        !folder
+            .run("check repo --set ingress.oneAddress=true")
+            .stdout
+            .contains("one address")
+    );
+    folder.survey();
+    let checked = folder.run("check repo --settings values.yaml");
+    assert!(
+        checked.code == 0 && !checked.stdout.contains("one address"),
+        "{}{}",
+        checked.stdout,
+        checked.stderr
+    );
+
+    let convert = |class: &str| {
+        folder
+            .run(&format!(
+                "migrate repo --settings values.yaml --ingress-class {class}"
+            ))
+            .stdout
+    };
+    let (internal, external) = (convert("internal"), convert("external"));
+    for text in [
+        "gatewayClassName: shardway-shared-internal",
+        "name: admin.test--internal",
+        "10.0.0.0/8",
+    ] {
+        assert!(
+            internal.contains(text) && !external.contains(text),
+            "{text}: {internal}"
+        );
+    }
+    assert!(external.contains("shardway-shared-external") && !external.contains("admin.test"));
+}
+
+#[test]
+fn the_config_map_comes_from_the_values_of_each_deployer() {
+    let (values, text) = (with_allowlist(), with_allowlist().to_string());
+    let application = |helm: Value| {
+        json!({
+            "apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "ingress-nginx"},
+            "spec": {"destination": {"namespace": "edge"}, "source": {"chart": "ingress-nginx", "helm": helm}},
+        })
+    };
+    let mut referring = release("ingress-nginx", &Value::Null);
+    referring["spec"]["valuesFrom"] = json!([{"kind": "ConfigMap", "name": "values"}]);
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "values"}, "data": {"values.yaml": text}});
+    let k3s = json!({
+        "apiVersion": "helm.cattle.io/v1", "kind": "HelmChart", "metadata": {"name": "ingress-nginx"},
+        "spec": {"chart": "ingress-nginx", "targetNamespace": "edge", "valuesContent": text},
+    });
+    let parameter =
+        json!({"name": "controller.config.whitelist-source-range", "value": "192.0.2.0/24"});
+    let cases: [(&str, &[Value], &[Value]); 8] = [
+        ("edge", &[release("ingress-nginx", &values)], &[]),
+        ("edge", &[referring, map], &[]),
+        ("edge", &[application(json!({"values": text}))], &[]),
+        (
+            "edge",
+            &[application(json!({"parameters": [parameter]}))],
+            &[],
+        ),
+        (
+            "edge",
+            &[application(
+                json!({"valueFiles": ["$repo/nginx/values.yaml"]}),
+            )],
+            std::slice::from_ref(&values),
+        ),
+        ("edge", &[k3s], &[]),
+        ("ingress-nginx", &[], std::slice::from_ref(&values)),
+        ("ingress-nginx", &[json!({"ingress-nginx": values})], &[]),
+    ];
+    for (namespace, deployer, file) in cases {
+        let folder = Folder::new(&[
+            ("edge.yaml", deployer),
+            ("nginx/values.yaml", file),
+            ("shop.yaml", &shop()),
+        ]);
+        let (values, output) = folder.survey();
+        let expected = format!("{namespace}/ingress-nginx-controller");
+        assert_eq!(
+            values["ingress"]["classes"][0]["configMap"], expected,
+            "{deployer:?}: {}",
+            output.stderr
+        );
+        let converted = folder.run("migrate repo");
+        assert!(
+            converted.stdout.contains("192.0.2.0/24"),
+            "{deployer:?}: {}",
+            converted.stderr
+        );
+    }
+}
+
+fn plain_controller(flags: &[&str]) -> [Value; 3] {
+    let (metadata, labels) = (
+        json!({"namespace": "edge", "name": "nginx"}),
+        json!({"app.kubernetes.io/name": "ingress-nginx"}),
+    );
+    let arguments = [
+        &[
+            "/nginx-ingress-controller",
+            "--configmap",
+            "$(POD_NAMESPACE)/nginx",
+        ],
+        flags,
+    ]
+    .concat();
+    let template = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "controller", "args": arguments}]}});
+    let spec = json!({"type": "LoadBalancer", "selector": labels, "ports": [{"name": "a", "port": 80}, {"name": "b", "port": 443}], "loadBalancerSourceRanges": ["192.0.2.0/24"]});
+    [
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": {"template": template}}),
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}),
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}),
+    ]
+}
+
+#[test]
+fn missing_input_stops_the_survey() {
+    let [workload, map, service] = plain_controller(&[]);
+    let mut encrypted = release("nginx", &json!({}));
+    encrypted["spec"]["valuesFrom"] =
+        json!([{"kind": "Secret", "name": "hidden", "optional": true}]);
+    let helmfile = json!({"releases": [{"chart": "ingress-nginx/ingress-nginx", "values": [{}]}]});
+    let cases: [(&[Value], &str); 6] = [
+        (&[], "no Deployment, DaemonSet or Helm values"),
+        (&[workload.clone(), service], "uses ConfigMap edge/nginx"),
+        (&[workload, map], "lacks the Service"),
+        (&[encrypted], "Secret hidden"),
+        (&[helmfile], "does not read"),
+        (
+            &[
+                release("nginx", &json!({})),
+                release("nginx", &with_allowlist()),
+            ],
+            "two versions",
+        ),
+    ];
+    for (controller, expected) in cases {
+        let folder = Folder::new(&[("edge.yaml", controller), ("shop.yaml", &shop())]);
+        let output = folder.run("survey repo");
+        assert_eq!((output.code, &*output.stdout), (1, ""), "{expected}");
+        assert!(
+            output.stderr.contains(expected),
+            "{expected}: {}",
+            output.stderr
+        );
+        if ["Secret hidden", "does not read"].contains(&expected) {
+            let converted = folder.run("migrate repo");
+            assert_eq!((converted.code, &*converted.stdout), (1, ""), "{expected}");
+            assert_eq!(folder.run("migrate repo --no-config-map").code, 0);
+        }
+    }
+}
+
+#[test]
+fn what_the_values_cannot_keep_is_a_problem() {
+    let policy = json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"namespace": "apps", "name": "only-nginx"},
+        "spec": {"podSelector": {}, "ingress": [{"from": [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "edge"}}}]}]},
+    });
+    let mut with_pods = app();
+    with_pods["spec"]["selector"] = json!({"app": "shop"});
+    let [shop, _] = shop();
+    let mount = json!({"controller": {"extraVolumeMounts": [{"mountPath": "/etc/nginx/modsecurity/modsecurity.conf"}]}});
+    let offloading = json!({"controller": {"service": {"targetPorts": {"https": "http"}}}});
+    let lua = ingress(
+        "lua",
+        "nginx",
+        &json!({"configuration-snippet": "access_by_lua_block { }"}),
+    );
+    let plain = || release("nginx", &json!({}));
+    let cases: [(&[Value], &str); 7] = [
+        (
+            &plain_controller(&["--watch-namespace=apps"]),
+            "other namespaces",
+        ),
+        (
+            &plain_controller(&["--annotations-prefix=example.com"]),
+            "restrictions in these annotations",
+        ),
+        (
+            &plain_controller(&["--a-new-flag"]),
+            "does not know this flag",
+        ),
+        (&[release("nginx", &mount)], "modsecurity.conf"),
+        (&[release("nginx", &offloading)], "ends TLS"),
+        (&[plain(), lua], "Lua"),
+        (&[plain(), policy], "only-nginx"),
+    ];
+    for (controller, expected) in cases {
+        let folder = Folder::new(&[
+            ("edge.yaml", controller),
+            ("shop.yaml", &[shop.clone(), with_pods.clone()]),
+        ]);
+        let (values, output) = folder.survey();
+        let mut problems = output
+            .stderr
+            .lines()
+            .filter(|line| line.starts_with("problem:"));
+        assert!(
+            problems.any(|line| line.contains(expected)),
+            "{expected}: {}",
+            output.stderr
+        );
+        assert_eq!(
+            (output.code, &values["ingress"]["classes"][0]["name"]),
+            (1, &json!("nginx"))
+        );
+    }
+}
+
+#[test]
+fn the_default_of_a_flag_adopts_no_class_of_another_controller() {
+    let public = json!({"controller": {"ingressClassResource": {"name": "public"}}});
+    let folder = Folder::new(&[
+        ("edge.yaml", &[release("nginx", &public)]),
+        ("shop.yaml", &shop()),
+    ]);
+    let (values, output) = folder.survey();
+    let class = &values["ingress"]["classes"][0];
+    assert_eq!(
+        (&class["name"], &class["aliases"]),
+        (&json!("public"), &Value::Null)
+    );
+    assert!(
+        output
+            .stderr
+            .contains("with the class nginx, so they are left out"),
+        "{}",
+        output.stderr
+    );
+}
+
+#[test]
+fn check_and_migrate_name_the_source_ranges_that_their_address_would_lack() {
+    let folder = Folder::new(&[
+        ("edge.yaml", &plain_controller(&[])),
+        ("shop.yaml", &shop()),
+    ]);
+    let report = |flags: &str| {
+        [
+            folder.run(&format!("check repo{flags}")).stdout,
+            folder.run(&format!("migrate repo{flags}")).stderr,
+        ]
+    };
+    let has_ranges = |text: &String| text.contains("loadBalancerSourceRanges 192.0.2.0/24");
+    assert!(report("").iter().all(has_ranges), "{:?}", report(""));
+    folder.survey();
+    assert!(!report(" --settings values.yaml").iter().any(has_ranges));
+}
+
+#[test]
+fn a_switch_has_the_spelling_of_the_chart_and_its_released_one() {
+    let limited = ingress("shop", "nginx", &json!({"limit-rps": "5"}));
+    let folder = Folder::new(&[("shop.yaml", &[limited, app()])]);
+    let convert = |flags: &str| folder.run(&format!("migrate repo{flags}")).stdout;
+    let released = convert(" --exact --default-certificate a/b");
+    assert_eq!(
+        convert(" --set ingress.exact=true,ingress.defaultCertificate=a/b"),
+        released
+    );
+    assert_ne!(convert(""), released);
+    folder.write(
+        "values.yaml",
+        "\u{feff}ingress:\r\n  exact: true\r\n  defaultCertificate: a/b\r\n",
+    );
+    assert_eq!(convert(" --settings values.yaml"), released);
+    for (flags, expected) in [
+        ("--set ingress.exat=true", "ingress.exat"),
+        ("--set exact=true", "write ingress.NAME=VALUE"),
+        ("--settings repo/shop.yaml", "with the field `ingress`"),
+        ("--set ingress.configMap=a/b", "ConfigMap a/b"),
+    ] {
+        let output = folder.run(&format!("check repo {flags}"));
+        assert!(
+            output.code == 1 && (output.stdout + &output.stderr).contains(expected),
+            "{flags}"
+        );
+    }
+}
