@@ -273,12 +273,18 @@ sharedAddress:
   sharded: false
 
 ingress:
-  # Whether Shardway serves Ingresses, with the annotations of ingress-nginx. All have the address of the Gateway "shared".
+  # Whether Shardway serves Ingresses, with the annotations of ingress-nginx, on the address of the Gateway "shared".
   enabled: false
   # Name of the IngressClass that the chart creates. Empty: none.
   className: shardway
-  # Classes of other controllers that Shardway serves too, for example [nginx]. A list with entries implies `enabled`.
+  # IngressClasses with their own addresses, as `shardway survey` writes them. An entry needs `name` and `configMap` (NAMESPACE/NAME or
+  # "none"). It can have `aliases`, `pool`, `service` (as pool.service), `proxyProtocol` (as in a ClientPolicy), `withoutClass`,
+  # `writeStatus`, `defaultCertificate` and `ignorePassthrough`.
+  classes: []
+  # Classes of other controllers that Shardway serves on the shared address, for example [nginx]. A list with entries implies `enabled`.
   adopt: []
+  # Whether all classes in `adopt` are meant to have the same clients. Otherwise, several of them cause a warning.
+  oneAddress: false
   # Whether Shardway also adopts the Ingresses without a class. It implies `enabled`.
   withoutClass: false
   # Whether adopted Ingresses get Shardway's address in their status. Their own controller must no longer write the status.

@@ -1,6 +1,39 @@
 {{/* With --reuse-values, the values of an older release have no `ingress`. */}}
 {{- define "shardway.hasIngress" -}}
+{{- if or (include "shardway.hasSharedIngress" .) (.Values.ingress).classes }}true{{ end -}}
+{{- end -}}
+
+{{/* Whether Ingresses need the Gateway "shared". */}}
+{{- define "shardway.hasSharedIngress" -}}
 {{- if or (.Values.ingress).enabled (.Values.ingress).adopt (.Values.ingress).withoutClass }}true{{ end -}}
+{{- end -}}
+
+{{- define "shardway.selfSignedCertificate" -}}
+{{ .Release.Namespace }}/{{ include "shardway.name" . }}-self-signed
+{{- end -}}
+
+{{/* The adopted classes on the shared address, if there are several and that may be a mistake. */}}
+{{- define "shardway.mergedIngressClasses" -}}
+{{- $merged := .Values.ingress.adopt | default list | uniq }}
+{{- range .Values.ingress.classes }}
+{{- range prepend (.aliases | default list) .name }}{{ $merged = without $merged . }}{{ end }}
+{{- end }}
+{{- if and (gt (len $merged) 1) (not .Values.ingress.oneAddress) }}{{ join ", " $merged }}{{ end -}}
+{{- end -}}
+
+{{/* A rule without a host and without paths: unknown hosts and clients without SNI get the default certificate and 404. */}}
+{{- define "shardway.unknownHosts" -}}
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {{ include "shardway.name" .root }}-unknown-hosts{{ .suffix }}
+  namespace: {{ .root.Release.Namespace }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" .root | nindent 4 }}
+spec:
+  ingressClassName: {{ toYaml .class }}
+  rules: [{}]
 {{- end -}}
 
 {{/* NAMESPACE/NAME, or nothing. */}}
@@ -17,7 +50,7 @@ ingress-nginx/ingress-nginx-controller
 {{- if .Values.ingress.defaultCertificate -}}
 {{ .Values.ingress.defaultCertificate }}
 {{- else if .Values.ingress.exact -}}
-{{ .Release.Namespace }}/{{ include "shardway.name" . }}-self-signed
+{{ include "shardway.selfSignedCertificate" . }}
 {{- end -}}
 {{- end -}}
 
@@ -30,6 +63,17 @@ ingress-nginx/ingress-nginx-controller
 {{- with include "shardway.ingressConfigMap" . }}
 - name: SHARDWAY_INGRESS_CONFIG_MAP
   value: {{ quote . }}
+{{- end }}
+{{- if or .Values.ingress.classes .Values.ingress.oneAddress }}
+{{- $classes := list }}
+{{- range .Values.ingress.classes }}
+{{- /* A change of the other fields must not restart the operator. */}}
+{{- $class := omit . "pool" "service" "proxyProtocol" }}
+{{- if and $.Values.ingress.exact (not .defaultCertificate) }}{{ $_ := set $class "defaultCertificate" (include "shardway.selfSignedCertificate" $) }}{{ end }}
+{{- $classes = append $classes $class }}
+{{- end }}
+- name: SHARDWAY_INGRESS_VALUES
+  value: {{ dict "classes" $classes "oneAddress" (.Values.ingress.oneAddress | default false) | toJson | quote }}
 {{- end }}
 {{- with .Values.ingress.adopt }}
 - name: SHARDWAY_INGRESS_ADOPT

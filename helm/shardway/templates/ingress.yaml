@@ -1,13 +1,20 @@
 {{- if include "shardway.hasIngress" . }}
-{{- if or (ne (int .Values.sharedAddress.httpPort) 80) (ne (int .Values.sharedAddress.tlsPort) 443) }}
+{{- $isShared := include "shardway.hasSharedIngress" . }}
+{{- if and $isShared (or (ne (int .Values.sharedAddress.httpPort) 80) (ne (int .Values.sharedAddress.tlsPort) 443)) }}
 {{- fail "Ingresses need the ports 80 and 443; remove the values sharedAddress.httpPort and sharedAddress.tlsPort" }}
 {{- end }}
-{{- range compact (list (include "shardway.ingressConfigMap" .) .Values.ingress.defaultCertificate) }}
+{{- $needed := list (include "shardway.ingressConfigMap" .) .Values.ingress.defaultCertificate }}
+{{- $lacksCertificate := not .Values.ingress.defaultCertificate }}
+{{- range .Values.ingress.classes }}
+{{- $needed = concat $needed (without (list .configMap .defaultCertificate) "none") }}
+{{- $lacksCertificate = or $lacksCertificate (not .defaultCertificate) }}
+{{- end }}
+{{- range compact $needed }}
 {{- if and $.Values.namespaces (not (has (dir .) $.Values.namespaces)) }}
 {{- fail (printf "Ingresses need %s; add %s to the value namespaces" . (dir .)) }}
 {{- end }}
 {{- end }}
-{{- with dig "className" "shardway" .Values.ingress }}
+{{- with ternary "" (dig "className" "shardway" .Values.ingress) (empty $isShared) }}
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:
@@ -19,22 +26,11 @@ spec:
   controller: {{ $.Values.gatewayClass.controllerName }}
 {{- if $.Values.ingress.exact }}
 ---
-# A rule without a host and without paths: unknown hosts and clients without SNI get the default certificate and 404.
-apiVersion: networking.k8s.io/v1
-kind: Ingress
-metadata:
-  name: {{ include "shardway.name" $ }}-unknown-hosts
-  namespace: {{ $.Release.Namespace }}
-  labels:
-    app.kubernetes.io/name: shardway
-    {{- include "shardway.labels" $ | nindent 4 }}
-spec:
-  ingressClassName: {{ toYaml . }}
-  rules: [{}]
+{{ include "shardway.unknownHosts" (dict "root" $ "class" . "suffix" "") }}
 {{- end }}
 {{- end }}
-{{- if and .Values.ingress.exact (not .Values.ingress.defaultCertificate) }}
-{{- $name := base (include "shardway.ingressCertificate" .) }}
+{{- if and .Values.ingress.exact $lacksCertificate }}
+{{- $name := base (include "shardway.selfSignedCertificate" .) }}
 ---
 apiVersion: v1
 kind: Secret

@@ -1,6 +1,7 @@
 {{- $names := list }}
 {{- $classes := list }}
-{{- if or .Values.sharedAddress.domain (include "shardway.hasIngress" .) }}{{ $classes = list .Values.sharedAddress.className }}{{ end }}
+{{- if or .Values.sharedAddress.domain (include "shardway.hasSharedIngress" .) }}{{ $classes = list .Values.sharedAddress.className }}{{ end }}
+{{- range (.Values.ingress).classes }}{{ $classes = append $classes (printf "%s-%s" $.Values.sharedAddress.className .name) }}{{ end }}
 {{- range $index, $pool := prepend (.Values.pools | default list) .Values.pool }}
 {{- $isMain := eq $index 0 }}
 {{- $key := ternary "pool" (printf "pools[%d]" (sub $index 1)) $isMain }}

@@ -1,7 +1,7 @@
 {{- if and .Values.sharedAddress.certificate (not .Values.sharedAddress.domain) }}
 {{- fail "sharedAddress.certificate needs a domain; set the value sharedAddress.domain" }}
 {{- end }}
-{{- if or .Values.sharedAddress.domain (include "shardway.hasIngress" .) }}
+{{- if or .Values.sharedAddress.domain (include "shardway.hasSharedIngress" .) }}
 {{- /* Ingresses bring their own names. */}}
 {{- $domain := .Values.sharedAddress.domain | default "shardway.invalid" }}
 {{- if and .Values.namespaces (not (has .Release.Namespace .Values.namespaces)) }}

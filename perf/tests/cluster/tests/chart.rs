@@ -3,6 +3,7 @@
 //! These tests need Helm: the one that `cargo xtask cluster up` builds, or one in `PATH`. Without it, they are skipped.
 
 mod console;
+mod ingress;
 mod platforms;
 mod pools;
 

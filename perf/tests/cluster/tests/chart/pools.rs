@@ -5,13 +5,13 @@ use serde_json::{Value, json};
 use super::helm;
 use super::platforms::{allows, objects, of_kind, pod};
 
-fn named<'a>(all: &'a [Value], kind: &'a str, name: &str) -> &'a Value {
+pub(super) fn named<'a>(all: &'a [Value], kind: &'a str, name: &str) -> &'a Value {
     of_kind(all, kind)
         .find(|object| object["metadata"]["name"] == name)
         .unwrap()
 }
 
-fn variable<'a>(all: &'a [Value], name: &str) -> &'a str {
+pub(super) fn variable<'a>(all: &'a [Value], name: &str) -> &'a str {
     let variables = pod(all, "StatefulSet")["spec"]["containers"][0]["env"].as_array();
     let found = variables
         .unwrap()

@@ -1,0 +1,88 @@
+{{- $seen := list }}
+{{- $classless := 0 }}
+{{- range $index, $class := (.Values.ingress).classes }}
+{{- $key := printf "ingress.classes[%d]" $index }}
+{{- range prepend (.aliases | default list) .name }}
+{{- if has . $seen }}{{ fail (printf "%s: the class %s is listed twice; keep one" $key .) }}{{ end }}
+{{- $seen = append $seen . }}
+{{- end }}
+{{- if .withoutClass }}{{ $classless = add1 $classless }}{{ end }}
+{{- if gt (int $classless) 1 }}{{ fail (printf "%s.withoutClass: another entry has it too; keep one" $key) }}{{ end }}
+{{- if and $.Values.namespaces (not (has $.Release.Namespace $.Values.namespaces)) }}
+{{- fail (printf "%s needs a Gateway in namespace %s; add it to the value namespaces" $key $.Release.Namespace) }}
+{{- end }}
+{{- $poolClass := ternary $.Values.gatewayClass.name "" (eq (.pool | default $.Values.pool.name) $.Values.pool.name) }}
+{{- range $.Values.pools }}
+{{- if eq .name ($class.pool | default "") }}{{ $poolClass = .gatewayClass | default (printf "%s-%s" $.Values.gatewayClass.name .name) }}{{ end }}
+{{- end }}
+{{- if not $poolClass }}{{ fail (printf "%s.pool: no pool has the name %s; add it to the value pools" $key .pool) }}{{ end }}
+{{- $front := printf "shared-%s" .name }}
+{{- with .service }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $front }}
+  namespace: {{ $.Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" $ | nindent 4 }}
+data:
+  service: |
+    {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- with .proxyProtocol }}
+---
+apiVersion: shardway.dev/v1alpha1
+kind: ClientPolicy
+metadata:
+  name: {{ $front }}
+  namespace: {{ $.Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" $ | nindent 4 }}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: {{ $front }}}]
+  proxyProtocol:
+    {{- toYaml . | nindent 4 }}
+{{- end }}
+---
+# This Gateway has the Service and the ports for the Ingresses of one class. They bring their own names.
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata:
+  name: {{ $front }}
+  namespace: {{ $.Release.Namespace | toYaml }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" $ | nindent 4 }}
+spec:
+  gatewayClassName: {{ $poolClass | toYaml }}
+  {{- if .service }}
+  infrastructure:
+    parametersRef: {group: "", kind: ConfigMap, name: {{ $front }}}
+  {{- end }}
+  listeners:
+    - {name: http, protocol: HTTP, port: 80, hostname: "*.{{ .name }}.shardway.invalid"}
+    - {name: tls, protocol: TLS, port: 443, hostname: "*.{{ .name }}.shardway.invalid", tls: {mode: Passthrough}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: GatewayClass
+metadata:
+  name: {{ $.Values.sharedAddress.className }}-{{ .name }}
+  labels:
+    app.kubernetes.io/name: shardway
+    {{- include "shardway.labels" $ | nindent 4 }}
+spec:
+  controllerName: {{ $.Values.gatewayClass.controllerName }}
+  description: Gateways on the address of one IngressClass
+  parametersRef:
+    group: gateway.networking.k8s.io
+    kind: Gateway
+    name: {{ $front }}
+    namespace: {{ $.Release.Namespace | toYaml }}
+{{- if $.Values.ingress.exact }}
+---
+{{ include "shardway.unknownHosts" (dict "root" $ "class" .name "suffix" (printf "-%s" .name)) }}
+{{- end }}
+{{- end }}
