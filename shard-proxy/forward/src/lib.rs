@@ -24,7 +24,8 @@
 //! **Invariants**
 //! - The socket of a connection determines its Gateway and listener port. Only on a shared address, the server name or the Host
 //!   header selects one of its members.
-//! - A shard passes a client on at most once, to a shard that has confirmed the name and its member (`downstream/hop.rs`).
+//! - A connection is passed on at most once, and so is a request: to a shard that has confirmed
+//!   the name and its member (`downstream/hop.rs`).
 //! - An address accepts connections for one Gateway at a time. Connections that wait in a socket are accepted before it closes.
 //! - A request reads its Gateway's table once and uses it until it ends.
 //! - The path that is forwarded selects the rule that was matched, however a backend reads it.

@@ -11,6 +11,7 @@ pub(crate) mod http1;
 pub(crate) mod http1_connection;
 pub(crate) mod http2;
 pub(crate) mod http3;
+pub(crate) mod negotiated_tls;
 pub(crate) mod peer_certificate;
 pub(crate) mod pipe;
 pub(crate) mod receive;

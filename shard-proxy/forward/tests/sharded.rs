@@ -4,6 +4,7 @@ mod clear_text;
 mod clients;
 mod distance;
 mod drains;
+mod host_routing;
 mod http3;
 mod networks;
 mod policies;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use api::{CertificateKey, GatewayKey, ListenerKey, ListenerOwner, Revision, RouteKey};
 use api_snapshot::SetHash;
-use api_snapshot::config::{ClientValidation, GatewaySpec, HostOwners, ListenerSpec, PortProtocol};
+use api_snapshot::config::{
+    ClientValidation, GatewaySpec, HostOwners, ListenerProtocol, ListenerSpec, PortProtocol,
+};
 
 use crate::client_policy::ClientPolicy;
 use crate::condition::PathCondition;
@@ -320,6 +322,20 @@ impl<B> SubTable<B> {
             && self
                 .listener_for(port, server_name)
                 .is_none_or(|of| of.key != listener.key)
+    }
+
+    /// The ClientPolicy of [`SubTable::listener_for`], if that listener *routes by host*: as in
+    /// nginx, a TLS connection to one such listener can carry the requests of all others.
+    ///
+    /// A listener that validates clients never does. Its clients must pass its own handshake, and
+    /// their certificates must mean nothing to other listeners.
+    pub fn policy_if_routed_by_host(&self, port: u16, host: &str) -> Option<&ClientPolicy> {
+        let policy = &self.listener_extensions(port, host)?.client_policy;
+        let spec = &self.listener_for(port, host)?.spec;
+        let routes_by_host = policy.nginx.is_some()
+            && spec.protocol == ListenerProtocol::Https
+            && spec.client_validation.is_none();
+        routes_by_host.then_some(policy)
     }
 
     /// The filters and the ClientPolicy of [`SubTable::listener_for`], if it has any.

@@ -16,6 +16,7 @@ mod connection;
 mod credentials;
 pub mod fields;
 mod gateways;
+mod host_routing;
 mod lookup;
 mod problems;
 mod question;
@@ -45,6 +46,8 @@ pub async fn answers(
     question: &Question,
     gateway: Option<&str>,
 ) -> anyhow::Result<Explanation> {
+    let by_host = host_routing::selected_by_host(lookup, question, gateway).await;
+    let question = by_host.as_ref().unwrap_or(question);
     let (ports, omitted_gateways) = gateways::ports(lookup, question, gateway).await?;
     let mut gateways = Vec::new();
     for port in ports {

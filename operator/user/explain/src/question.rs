@@ -16,7 +16,7 @@ use shard_proxy_table::message::host;
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
 
 /// A request, or a connection.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Question {
     /// Host of the URL, to which a client connects. Lower-case, without a final dot.
     pub(crate) connects_to: String,
@@ -31,6 +31,8 @@ pub struct Question {
     /// Path and query.
     target: String,
     headers: Headers,
+    /// Set by [`Question::routed_by_host`].
+    host_as_server_name: Option<String>,
 }
 
 impl Question {
@@ -90,6 +92,7 @@ impl Question {
             method,
             target: format!("{path}{query}"),
             headers: map,
+            host_as_server_name: None,
         })
     }
 
@@ -165,11 +168,28 @@ impl Question {
 
     /// The server name of a TLS handshake. Clients send none for an address.
     pub(crate) fn server_name(&self) -> &str {
-        if self.is_tls && self.address().is_none() {
-            &self.connects_to
-        } else {
-            ""
+        match &self.host_as_server_name {
+            Some(host) => host,
+            None if self.is_tls && self.address().is_none() => &self.connects_to,
+            None => "",
         }
+    }
+
+    /// The request as listeners treat it that route by host. `None` if that changes nothing.
+    pub(crate) fn routed_by_host(&self) -> Option<Self> {
+        let host = self.headers.get(HOST).and_then(host::matched)?;
+        let is_address = host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+        (self.is_tls && !is_address && host != self.server_name()).then(|| Self {
+            host_as_server_name: Some(host.into()),
+            ..self.clone()
+        })
+    }
+
+    /// The request without its Host header, which the handshake does not show.
+    pub(crate) fn only_handshake(&self) -> Self {
+        let mut question = self.clone();
+        question.headers.remove(HOST);
+        question
     }
 
     /// The name that selects a Gateway: the server name, or the Host header if it is valid.
@@ -178,7 +198,7 @@ impl Question {
             .headers
             .get(HOST)
             .and_then(host::matched)
-            .filter(|_| self.server_name().is_empty());
+            .filter(|_| self.host_as_server_name.is_some() || self.server_name().is_empty());
         host.map_or_else(|| self.connects_to.clone(), String::from)
     }
 }

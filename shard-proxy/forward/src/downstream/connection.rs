@@ -24,9 +24,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use api_snapshot::policy_facts::GatewaySecret;
 use bytes::BytesMut;
-use rustls::ServerConfig;
 use rustls::server::Accepted;
+use rustls::{CommonState, ServerConfig};
 use rustls_pki_types::CertificateDer;
 use tokio::io::AsyncRead;
 use tokio::time::Instant;
@@ -42,6 +43,7 @@ use crate::downstream::hop::{self, NoHop, Opened};
 use crate::downstream::tunnel::{self, ReadAhead};
 use crate::protocol::client_certificates::ForwardedChain;
 use crate::protocol::http1_connection::Http1Connection;
+use crate::protocol::negotiated_tls::NegotiatedTls;
 use crate::protocol::stream::{ClientStream, first_bytes};
 use crate::protocol::streams::Streams;
 use crate::protocol::tcp_socket::TcpSocket;
@@ -126,22 +128,48 @@ pub(crate) struct ChosenMember {
     pub(crate) server_name: String,
 }
 
+/// What a hop carries.
+pub(crate) enum Carried {
+    /// Requests in clear text, each with its member.
+    Requests,
+    /// Requests that a shard has decrypted, and the secret that protects them on the hop.
+    DecryptedRequests(Box<GatewaySecret>),
+    /// The TLS connection of a client.
+    Tls(Box<ChosenMember>),
+}
+
 /// Serves a connection that another shard has passed on, until it ends.
 #[allow(clippy::manual_async_fn)] // as for `serve`
 pub(crate) fn serve_passed(
     open: OpenConnection,
     client: Client,
     stream: TcpSocket,
-    member: Option<Box<ChosenMember>>,
+    carried: Carried,
 ) -> impl Future<Output = ()> {
     async move {
-        let served = match member {
-            Some(_) => Box::pin(serve_tls(&client, stream, member)).await.map(drop),
-            None => serve_http(&client, Transport::Tcp(stream), None).await,
+        let served = match carried {
+            Carried::Requests => serve_http(&client, Transport::Tcp(stream), None).await,
+            Carried::DecryptedRequests(secret) => {
+                Box::pin(serve_decrypted(&client, stream, secret)).await
+            }
+            Carried::Tls(member) => Box::pin(serve_tls(&client, stream, Some(member)))
+                .await
+                .map(drop),
         };
         report(&client, served);
         drop(open);
     }
+}
+
+async fn serve_decrypted(
+    client: &Client,
+    stream: TcpSocket,
+    secret: Box<GatewaySecret>,
+) -> Result<(), ConnectionFailure> {
+    let securing = Box::pin(hop::encryption::accept(stream, &secret));
+    let secured = tokio::time::timeout(client.worker.config.connect_timeout, securing).await;
+    let stream = secured.map_err(|_| ConnectionCause::TlsTimeout)?;
+    serve_http(client, stream.map_err(hello::failure)?, Some(None)).await
 }
 
 /// A TLS connection for a member on other shards.
@@ -273,6 +301,10 @@ async fn serve_tls(
             drop(bytes); // up to 64 KiB, and the connection can last for hours
             let stream = handshake(client, deadline, accepted, config, stream).await?;
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
+            client
+                .state
+                .routed_by_host
+                .set(routed_by_host(socket, name, stream.get_ref().1));
             let stream = Transport::Tls(Box::new(stream.into()));
             serve_http(client, stream, Some(server_name)).await?;
             Ok(None)
@@ -316,6 +348,18 @@ async fn serve_tls(
             })
         }
     }
+}
+
+/// The handshake of a connection, if it can carry the requests of other listeners.
+fn routed_by_host(
+    socket: &Socket,
+    server_name: &str,
+    session: &CommonState,
+) -> Option<NegotiatedTls> {
+    let table = socket.gateway.table.load();
+    table.policy_if_routed_by_host(socket.listener_port, server_name)?;
+    // The listener can have lost its validation during the handshake.
+    NegotiatedTls::of(session).filter(|_| session.peer_certificates().is_none())
 }
 
 /// Stores the name of a validated client. If the listener forwards the chain, also stores that.
@@ -385,11 +429,10 @@ fn serve_http(
             Detected::Ended => return Ok(()),
             Detected::TimedOut => return Err(ConnectionCause::NoRequest.into()),
         };
-        let version = stream.negotiated().unwrap_or(detected);
-        let config = if client.socket.is_passed && tls.is_none() {
-            hop::widen_head_limits(client.config())
+        let (version, config) = if client.socket.is_hop_with_requests() {
+            (detected, hop::widen_head_limits(client.config()))
         } else {
-            client.config()
+            (stream.negotiated().unwrap_or(detected), client.config())
         };
         let stall = client.port_config().client_idle_timeout;
         match version {

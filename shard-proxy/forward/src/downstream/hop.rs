@@ -6,8 +6,11 @@
 //!                           relay (copy bytes) <---------------> an ordinary client connection
 //!                           exchange (notice of a drain) ------> GOAWAY, Connection: close
 //! ```
-//! A serving shard never passes a hop on, so there is no loop.
+//! A serving shard never passes a hop on. It passes on single requests of a TLS connection whose
+//! host has another member than its server name. A hop with requests ends where it arrives, so
+//! there is no loop.
 
+pub(crate) mod encryption;
 mod exchange;
 pub(crate) mod handshake;
 mod open;

@@ -22,7 +22,7 @@ use self::entry_sockets::Mirrors;
 use crate::base::cause::ConnectionCause;
 use crate::base::hop_events::HopEvent;
 use crate::downstream::acceptor::Acceptor;
-use crate::downstream::connection::{self, ChosenMember};
+use crate::downstream::connection::{self, Carried, ChosenMember};
 use crate::downstream::hop::handshake::{Answer, Context, Frame, Header, PassedClient, greeting};
 use crate::downstream::hop::{passed_member, receive};
 use crate::downstream::listening::{ACCEPT_PAUSE, is_connection_error};
@@ -58,8 +58,7 @@ struct HopListener {
 struct Admitted {
     open: OpenConnection,
     client: Client,
-    /// `None` in clear text, where each request has its member.
-    member: Option<Box<ChosenMember>>,
+    carried: Carried,
     is_tunnel: bool,
 }
 
@@ -140,7 +139,7 @@ impl HopListener {
         worker.stats.hop_event(HopEvent::Served);
         let (state, descriptor) = (admitted.open.state(), stream.as_raw_fd());
         let serving =
-            connection::serve_passed(admitted.open, admitted.client, stream, admitted.member);
+            connection::serve_passed(admitted.open, admitted.client, stream, admitted.carried);
         let queue = worker.scheduler.queue(&state.tenant());
         let task = tokio::task::spawn_local(queue.schedule(serving));
         state.set_task(task.abort_handle(), Some(descriptor));
@@ -208,13 +207,18 @@ impl HopListener {
         let table = member.gateway.table.load_full();
         let listener = table.listener_for(port.listener_port, &passed.host);
         let is_https = listener.is_some_and(|found| found.spec.protocol == ListenerProtocol::Https);
-        // The member can leave before the ClientHello arrives. The connection then drains.
-        let member = port.is_tls.then(|| {
-            Box::new(ChosenMember {
+        state.routed_by_host.set(passed.decrypted);
+        let carried = if passed.decrypted.is_some() {
+            Carried::DecryptedRequests(Box::new(secret))
+        } else if port.is_tls {
+            // The member can leave before the ClientHello arrives. The connection then drains.
+            Carried::Tls(Box::new(ChosenMember {
                 socket: socket.for_member(worker, member),
                 server_name: passed.host.clone(),
-            })
-        });
+            }))
+        } else {
+            Carried::Requests
+        };
         let client = Client {
             worker: Rc::clone(worker),
             socket,
@@ -225,8 +229,8 @@ impl HopListener {
         Ok(Admitted {
             open,
             client,
-            member,
-            is_tunnel: port.is_tls && !is_https,
+            is_tunnel: matches!(carried, Carried::Tls(_)) && !is_https,
+            carried,
         })
     }
 }

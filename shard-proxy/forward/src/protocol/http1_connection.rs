@@ -12,7 +12,6 @@ use std::task::{Context, Poll, Waker, ready};
 use bytes::{Buf, Bytes, BytesMut};
 use http::Version;
 use http_body::{Body, Frame};
-use rustix::net::{SendFlags, send};
 use shard_proxy_table::head::{request, response};
 use tokio::io::AsyncWrite;
 
@@ -158,10 +157,9 @@ impl Http1Connection {
         state.body = Decoder::new(Length::CloseDelimited);
     }
 
-    /// Sends bytes in clear text between two responses, if the socket takes them at once.
+    /// Sends bytes between two responses, if the socket takes them at once.
     pub(crate) fn send_now(&self, bytes: &[u8]) {
-        let stream = &mut self.0.borrow_mut().stream;
-        let _ = send(&**stream.transport().socket(), bytes, SendFlags::NOSIGNAL);
+        self.0.borrow_mut().stream.transport().send_now(bytes);
     }
 
     /// The address to which the client has connected.

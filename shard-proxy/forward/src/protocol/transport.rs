@@ -2,10 +2,10 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use rustix::net::{SendFlags, sockopt};
+use rustix::net::{SendFlags, send, sockopt};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsStream;
 
@@ -76,6 +76,32 @@ impl Transport {
         match self {
             Self::Tcp(socket) => socket.poll_send(cx, slices, SendFlags::MORE),
             Self::Tls(_) => Pin::new(self).poll_write_vectored(cx, slices),
+        }
+    }
+
+    /// Whether the peer has closed an idle connection, or has sent something. Makes a system call
+    /// only if there was an event since the last read.
+    pub(crate) fn is_stale(&mut self) -> bool {
+        match self {
+            Self::Tcp(stream) => stream.is_stale(),
+            // Peers also send TLS messages without data, such as session tickets.
+            Self::Tls(stream) => {
+                let cx = &mut Context::from_waker(Waker::noop());
+                let mut byte = [0];
+                let mut buffer = ReadBuf::new(&mut byte);
+                Pin::new(stream).poll_read(cx, &mut buffer).is_ready()
+            }
+        }
+    }
+
+    /// Sends bytes if the socket takes them at once.
+    pub(crate) fn send_now(&mut self, bytes: &[u8]) {
+        match self {
+            Self::Tcp(socket) => drop(send(&**socket, bytes, SendFlags::NOSIGNAL)),
+            Self::Tls(stream) => {
+                let cx = &mut Context::from_waker(Waker::noop());
+                let _ = Pin::new(stream).poll_write(cx, bytes);
+            }
         }
     }
 

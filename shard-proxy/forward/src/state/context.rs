@@ -3,6 +3,7 @@
 mod connection;
 mod front_sockets;
 mod guests;
+mod host_routing;
 mod kept_hops;
 mod member_views;
 mod members;
@@ -42,7 +43,7 @@ use crate::upstream::Pools;
 
 pub(crate) use self::connection::{Connection, Protocol, Refusal};
 use self::front_sockets::{FrontSocket, FrontSockets};
-pub(crate) use self::kept_hops::{Hop, HopTarget, Kept, KeptHops, SharedHop};
+pub(crate) use self::kept_hops::{Hop, HopTarget, Kept, KeptHops, PortPolicy, SharedHop};
 use self::member_views::MemberViews;
 pub(crate) use self::members::{Member, Members, Owner, RemoteMember, Search};
 pub(crate) use self::open_connections::{
@@ -250,12 +251,14 @@ pub(crate) struct Socket {
     pub(crate) is_member: bool,
     /// That front. A member also has the sockets of the fronts that it has left.
     pub(crate) front_of_member: Option<api::GatewayKey>,
-    /// Empty unless it is the socket of a member, without TLS.
+    /// Empty unless it is the socket of a member that the hosts of requests have selected.
     pub(crate) member_views: MemberViews,
     /// [`Gateway::handovers`] when it was created.
     handovers: u64,
     /// Whether it stands for a socket of another shard, which passes its clients on to this one.
     pub(crate) is_passed: bool,
+    /// The policy of that socket, for a second hop. This shard may not have the front's table.
+    pub(crate) entry_policy: Option<Box<PortPolicy>>,
 }
 
 impl Deref for Socket {
@@ -278,9 +281,10 @@ impl Socket {
     }
 
     /// Creates a socket that stands for that of an entry shard.
-    pub(crate) fn mirror(spec: SocketSpec) -> Rc<Self> {
+    pub(crate) fn mirror(spec: SocketSpec, policy: Option<PortPolicy>) -> Rc<Self> {
         Rc::new(Self {
             is_passed: true,
+            entry_policy: policy.map(Box::new),
             ..Self::serving(spec)
         })
     }
@@ -310,7 +314,23 @@ impl Socket {
             is_member: false,
             front_of_member: None,
             is_passed: false,
+            entry_policy: None,
         }
+    }
+
+    /// Whether its clients use TLS. A mirror has no settings for TLS, because its members do.
+    pub(crate) fn is_tls(&self) -> bool {
+        match self.protocol {
+            SocketProtocol::Tls(_) => true,
+            SocketProtocol::Tcp => self.is_passed,
+            SocketProtocol::Http | SocketProtocol::Udp => false,
+        }
+    }
+
+    /// Whether its connections are hops on which each request names its member.
+    #[inline]
+    pub(crate) fn is_hop_with_requests(&self) -> bool {
+        self.is_passed && !self.is_member
     }
 
     #[cfg(test)]

@@ -8,17 +8,14 @@ pub(super) mod login;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
-use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
 use api_snapshot::facts::EndpointAddress;
 use foldhash::fast::FixedState;
 use shard_proxy_table::{Footprint, prefetch};
-use tokio::io::{AsyncRead, ReadBuf};
 use tokio::net::UdpSocket;
 
 use self::login::Login;
@@ -166,22 +163,7 @@ impl EndpointConnection {
 
     /// Whether it can serve another request to its endpoint.
     pub(super) fn is_usable(&mut self, endpoint: &Endpoint) -> bool {
-        endpoint.is_current(self.tls.as_ref()) && !self.is_stale()
-    }
-
-    /// Whether the endpoint has closed the connection, or has sent something without a request. Makes a system call only if there was an
-    /// event since the last response.
-    fn is_stale(&mut self) -> bool {
-        match &mut self.stream {
-            Transport::Tcp(stream) => stream.is_stale(),
-            // Endpoints also send TLS messages without data, such as session tickets.
-            Transport::Tls(stream) => {
-                let cx = &mut Context::from_waker(Waker::noop());
-                let mut byte = [0];
-                let mut buffer = ReadBuf::new(&mut byte);
-                Pin::new(stream).poll_read(cx, &mut buffer).is_ready()
-            }
-        }
+        endpoint.is_current(self.tls.as_ref()) && !self.stream.is_stale()
     }
 }
 
@@ -439,7 +421,7 @@ impl Pools {
             pool.addresses = endpoint.and_then(|of| self.addresses(of));
             let addresses = pool.addresses.as_deref();
             old.extend(pool.idle.extract_if(.., |idle| {
-                let (age, is_stale) = (now - idle.since, idle.connection.is_stale());
+                let (age, is_stale) = (now - idle.since, idle.connection.stream.is_stale());
                 let known = &mut pool.unrepeatable_idle_max;
                 *known = match is_stale {
                     // It was open at the last sweep.

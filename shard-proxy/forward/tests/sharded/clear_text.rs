@@ -13,7 +13,7 @@ use crate::support::http2::{self, client_on, read_to_end};
 use crate::support::websocket::HANDSHAKE;
 use crate::support::{Scripted, WAIT, block_on, read_head, read_message, status, wait_for};
 
-fn post(host: &str, bytes: usize) -> String {
+pub(super) fn post(host: &str, bytes: usize) -> String {
     let body = "y".repeat(bytes);
     format!("POST / HTTP/1.1\r\nHost: {host}\r\nContent-Length: {bytes}\r\n\r\n{body}")
 }
@@ -174,7 +174,7 @@ fn a_kept_hop_that_has_lost_its_member_loses_no_request() {
 }
 
 /// Returns the body of the request, and trailers.
-fn grpc_member(name: &'static str, host: &str) -> Member {
+pub(super) fn grpc_member(name: &'static str, host: &str) -> Member {
     let backend = http2::Backend::start(Default::default(), async |request, mut respond| {
         let body = read_to_end(request.into_body()).await?;
         let mut stream = respond.send_response(Response::new(()), false)?;
@@ -188,7 +188,11 @@ fn grpc_member(name: &'static str, host: &str) -> Member {
 }
 
 /// Returns the status. With 200, the body and the trailers must be whole.
-async fn call(client: &SendRequest<Bytes>, host: &str, bytes: usize) -> Result<u16, h2::Error> {
+pub(super) async fn call(
+    client: &SendRequest<Bytes>,
+    host: &str,
+    bytes: usize,
+) -> Result<u16, h2::Error> {
     let request = Request::post(format!("http://{host}/")).header("te", "trailers");
     let mut client = client.clone().ready().await?;
     let (response, mut upload) = client.send_request(request.body(()).unwrap(), bytes == 0)?;

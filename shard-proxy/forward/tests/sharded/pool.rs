@@ -17,7 +17,7 @@ use api_snapshot::{Fact, FactKey};
 use api_telemetry::names;
 use futures::executor::block_on;
 use perf_testing::Link;
-use rustls::{ClientConfig, ClientConnection, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use shard_proxy_forward::{DataPlane, ForwardConfig};
 
 use crate::support::tls::Authority;
@@ -39,6 +39,7 @@ pub(super) struct Pool {
     pub(super) shards: Vec<DataPlane>,
     addresses: Vec<SocketAddr>,
     pub(super) tls: ClientConfig,
+    pub(super) roots: Arc<RootCertStore>,
     /// The link over which clients reach the first shard.
     pub(super) client_link: Option<Link>,
 }
@@ -168,6 +169,7 @@ impl Pool {
             shards,
             addresses,
             tls,
+            roots: authority.roots(),
             client_link: None,
         };
         for shard in 0..pool.shards.len() {

@@ -83,7 +83,7 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
             },
             Next::Refused(cause) => break Err(cause),
             Next::None => {
-                if connection.socket.is_passed && !connection.tls {
+                if connection.is_hop_with_requests() {
                     passing::end_idle_hop(client);
                 }
                 break Ok(must_wait(connection, client).then_some(Duration::ZERO));

@@ -12,12 +12,12 @@
 use std::net::SocketAddr;
 
 use api::{GatewayKey, ShardId};
-use api_snapshot::config::{ClientLimits, ClientTimeouts, EarlyHints, HeaderCase};
 use api_snapshot::policy_facts::GatewaySecret;
 use api_snapshot::{decode, encode};
 use minicbor::{Decode, Encode};
 
-use crate::state::context::Phase;
+use crate::protocol::negotiated_tls::NegotiatedTls;
+use crate::state::context::{Phase, PortPolicy};
 
 const MAGIC: [u8; 3] = *b"SWH";
 /// A shard greets with the highest version that it reads. It also reads all earlier ones.
@@ -68,6 +68,10 @@ pub(crate) struct PassedClient {
     /// Whether no other shard is left to try, so that a draining shard must accept it.
     #[n(5)]
     pub(crate) is_last_resort: bool,
+    /// The handshake of the client, if the shard that opens the hop has ended its TLS. The hop then
+    /// carries requests, within [TLS of its own](super::encryption).
+    #[n(6)]
+    pub(crate) decrypted: Option<NegotiatedTls>,
 }
 
 /// The port at which a client has arrived. The serving shard may not have the front's table.
@@ -89,19 +93,6 @@ pub(crate) struct EntryPort {
     pub(crate) http3_port: Option<u16>,
     #[n(6)]
     pub(crate) policy: Option<PortPolicy>,
-}
-
-/// The fields of the port's ClientPolicy that apply after the accept.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode)]
-pub(crate) struct PortPolicy {
-    #[n(0)]
-    pub(crate) timeouts: ClientTimeouts,
-    #[n(1)]
-    pub(crate) limits: ClientLimits,
-    #[n(2)]
-    pub(crate) early_hints: EarlyHints,
-    #[n(3)]
-    pub(crate) header_case: HeaderCase,
 }
 
 /// The serving shard's answer to a [`Header`].
@@ -236,6 +227,8 @@ pub(crate) fn fuzz(bytes: &[u8]) {
 
 #[cfg(test)]
 mod tests {
+    use api_snapshot::config::{ClientLimits, ClientTimeouts, EarlyHints, HeaderCase};
+
     use super::*;
 
     const SECRET: GatewaySecret = GatewaySecret([7; 32]);
@@ -280,6 +273,7 @@ mod tests {
                 peer: address,
                 proxied: Some((address, 443)),
                 is_last_resort: false,
+                decrypted: None,
             }),
         }
     }

@@ -8,11 +8,12 @@ use api::{GatewayKey, ShardId, TenantId};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
-use super::handshake::{Answer, EntryPort, PassedClient, PortPolicy};
+use super::encryption;
+use super::handshake::{Answer, EntryPort, PassedClient};
 use crate::base::hop_events::HopEvent;
-use crate::protocol::tcp_socket::TcpSocket;
+use crate::protocol::transport::Transport;
 use crate::state::context::{
-    Client, Hop, HopTarget, Member, Owner, RemoteMember, Socket, SocketProtocol,
+    Client, Hop, HopTarget, Member, Owner, PortPolicy, RemoteMember, Socket,
 };
 
 /// Time after which the next shard is tried beside one that has not answered yet.
@@ -78,6 +79,7 @@ pub(crate) async fn open<E>(
             peer: client.state.peer(),
             proxied: client.state.proxied_port.get().map(|to| (client.peer, to)),
             is_last_resort: false,
+            decrypted: client.state.routed_by_host.get(),
         };
         let missed = match try_shards(client, &remote, &passed).await {
             Ok(hop) => return Ok(Opened::Hop(hop, passed.member)),
@@ -101,20 +103,22 @@ pub(crate) fn entry_port(socket: &Socket, own_ip: impl FnOnce() -> Option<IpAddr
     let (front, bound) = (&socket.gateway, socket.address);
     let ip = bound.ip().is_unspecified().then(own_ip).flatten();
     let table = front.table.load();
-    let policy = table.port_policy(socket.listener_port);
+    let policy = table
+        .port_policy(socket.listener_port)
+        .map(|policy| PortPolicy {
+            timeouts: policy.timeouts,
+            limits: policy.limits,
+            early_hints: policy.early_hints,
+            header_case: policy.header_case,
+        });
     EntryPort {
         front: front.key.clone(),
         address: SocketAddr::new(ip.unwrap_or(bound.ip()), bound.port()),
         listener_port: socket.listener_port,
         public_port: socket.public_port,
-        is_tls: matches!(socket.protocol, SocketProtocol::Tls(_)),
+        is_tls: socket.is_tls(),
         http3_port: front.alt_svc.port(socket.listener_port, Instant::now()),
-        policy: policy.map(|policy| PortPolicy {
-            timeouts: policy.timeouts,
-            limits: policy.limits,
-            early_hints: policy.early_hints,
-            header_case: policy.header_case,
-        }),
+        policy: policy.or(socket.entry_policy.as_deref().copied()),
     }
 }
 
@@ -214,7 +218,7 @@ async fn attempt(
     remote: &RemoteMember,
     shard: ShardId,
     passed: PassedClient,
-) -> Result<(HopTarget, TcpSocket, Answer), HopEvent> {
+) -> Result<(HopTarget, Transport, Answer), HopEvent> {
     let Client { worker, socket, .. } = client;
     let directory = &remote.directory;
     let target = HopTarget {
@@ -223,6 +227,15 @@ async fn attempt(
         secret: directory.secret.ok_or(HopEvent::Unauthentic)?,
     };
     let _waiting = worker.shard_health.begin(shard).ok_or(HopEvent::Skipped)?;
+    let is_decrypted = passed.decrypted.is_some();
     let (stream, answer) = target.ask(worker, socket, Some(passed)).await?;
-    Ok((target, stream, answer))
+    if !is_decrypted || !matches!(answer, Answer::Accepted { .. }) {
+        return Ok((target, Transport::Tcp(stream), answer));
+    }
+    let securing = Box::pin(encryption::connect(stream, &target.secret));
+    match tokio::time::timeout(worker.config.connect_timeout, securing).await {
+        Ok(Ok(stream)) => Ok((target, stream, answer)),
+        Ok(Err(_)) => Err(HopEvent::Unauthentic),
+        Err(_) => Err(HopEvent::TimedOut),
+    }
 }

@@ -13,8 +13,8 @@ use crate::base::cause::ConnectionCause;
 use crate::downstream::delivery::QUIET;
 use crate::downstream::tunnel::copy::{Copy, CopyError};
 use crate::downstream::tunnel::{deliver, set_reset_on_close};
-use crate::protocol::tcp_socket::TcpSocket;
 use crate::protocol::tcp_state::{TcpProbe, keep_alive};
+use crate::protocol::transport::Transport;
 use crate::protocol::tunnel_stream::TunnelStream;
 use crate::request::log;
 use crate::state::context::{Client, Hop, HopTarget, Phase};
@@ -51,7 +51,7 @@ pub(crate) fn relay<S: TunnelStream>(
         let ends = &mut ends;
         let sockets = [
             ends.stream.with_socket(TcpProbe::of),
-            TcpProbe::of(&ends.hop.stream),
+            TcpProbe::of(ends.hop.stream.socket()),
         ];
         let (target, is_tunnel) = (ends.hop.target, ends.hop.is_tunnel);
         let has_moved = Cell::new(false);
@@ -91,7 +91,7 @@ async fn follow_phases(client: &Client, target: HopTarget) {
 
 async fn run<S: TunnelStream>(
     client: &Client,
-    copy: &mut Copy<'_, S, TcpSocket, impl FnMut(u64, u64)>,
+    copy: &mut Copy<'_, S, Transport, impl FnMut(u64, u64)>,
     is_tunnel: bool,
     has_moved: &Cell<bool>,
 ) -> Result<(), CopyError> {
@@ -109,6 +109,7 @@ async fn run<S: TunnelStream>(
             return Ok(());
         }
         let (stream, hop) = copy.streams();
+        let hop = hop.socket();
         // Only now, because this takes ten system calls, and most connections end earlier.
         if !std::mem::replace(&mut is_probed, true) {
             let silence_max = config.tunnel_peer_timeout;
@@ -140,7 +141,7 @@ impl<S: TunnelStream> Drop for Ends<'_, S> {
         }
         self.stream
             .with_socket(|socket| set_reset_on_close(socket, true));
-        set_reset_on_close(&self.hop.stream, true);
+        set_reset_on_close(self.hop.stream.socket(), true);
         // The serving shard reports all other ends. It takes this one for that of the client.
         if client.state.is_cut_off() {
             let (front, cause) = (&client.socket.gateway, ConnectionCause::TunnelDrained);

@@ -1,4 +1,4 @@
-//! What HTTP/1.1 and HTTP/2 do alike to pass a clear-text request on.
+//! What HTTP/1.1 and HTTP/2 do alike to pass a request on.
 //!
 //! A hop can carry requests for several members, long after its handshake. So each request names
 //! the member that the entry shard has found, and the serving shard reads no request for which it
@@ -66,7 +66,7 @@ pub(crate) async fn find_hop<T>(
     match Box::pin(opening).await {
         Ok(Opened::Hop(hop, member)) => {
             let silence_max = worker.config.tunnel_peer_timeout;
-            keep_alive(&hop.stream, silence_max * 3 / 4, silence_max);
+            keep_alive(hop.stream.socket(), silence_max * 3 / 4, silence_max);
             let share = Share::of(&worker.shares, &connection.state.tenant());
             Ok((kept.admit(hop.target.shard, start(hop), &share), member))
         }

@@ -7,8 +7,8 @@ use api::TenantId;
 use api_snapshot::config::Http3;
 use shard_proxy_table::ClientPolicy;
 
-use super::handshake::{Answer, EntryPort, PassedClient, PortPolicy, REFERRED_MAX};
-use crate::state::context::{Member, Owner, Phase, Search, Worker};
+use super::handshake::{Answer, EntryPort, PassedClient, REFERRED_MAX};
+use crate::state::context::{Member, Owner, Phase, PortPolicy, Search, Worker};
 use crate::state::gateway::Gateway;
 use crate::tenancy::shares::FRONT_TENANT;
 

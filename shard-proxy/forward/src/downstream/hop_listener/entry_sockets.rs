@@ -106,7 +106,7 @@ impl Mirrors {
 
 impl Mirror {
     fn new(worker: &Worker, port: &EntryPort, entry: Arc<EntrySocket>) -> Self {
-        let socket = Socket::mirror(SocketSpec {
+        let spec = SocketSpec {
             gateway: front_without_table(worker, port),
             address: port.address,
             listener_port: port.listener_port,
@@ -117,7 +117,8 @@ impl Mirror {
             } else {
                 SocketProtocol::Http
             },
-        });
+        };
+        let socket = Socket::mirror(spec, port.policy);
         // From now on, it follows the drain of this shard.
         socket.as_front(worker);
         socket.reach(worker.phase.get());

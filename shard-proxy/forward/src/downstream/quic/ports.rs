@@ -257,14 +257,15 @@ impl QuicPorts {
 
     fn add_mirror(&self, front: &Arc<Front>, port: &EntryPort) -> io::Result<Rc<QuicPort>> {
         let (worker, fronts) = (&self.worker, &self.relay.fronts);
-        let socket = Socket::mirror(SocketSpec {
+        let spec = SocketSpec {
             gateway: fronts.mirror(port, || front_without_table(worker, port)),
             address: port.address,
             listener_port: port.listener_port,
             public_port: port.public_port,
             // Only a member has settings for TLS.
             protocol: SocketProtocol::Tcp,
-        });
+        };
+        let socket = Socket::mirror(spec, port.policy);
         // From now on, it follows the drain of this shard.
         socket.as_front(worker);
         socket.reach(worker.phase.get());

@@ -120,8 +120,10 @@ pub(super) fn check_listener(
 ) -> Result<(), Cause> {
     if connection.tls {
         let server_name = connection.server_name.as_deref().unwrap_or_default();
-        if table.is_misdirected(connection.listener_port, server_name, host, listener) {
-            return Err(Cause::Misdirected);
+        if connection.is_selected_by_host
+            || table.is_misdirected(connection.listener_port, server_name, host, listener)
+        {
+            check_other_listener(connection, table, host)?;
         }
         if let Some(spec) = table.spec()
             && (spec.sharing.is_some() || connection.socket.is_member)
@@ -138,6 +140,29 @@ pub(super) fn check_listener(
         }
     }
     Ok(())
+}
+
+/// Checks a request whose listener has not made the handshake. Both listeners must route by host.
+#[inline(never)]
+fn check_other_listener(
+    connection: &Connection,
+    table: &GatewayTable,
+    host: &str,
+) -> Result<(), Cause> {
+    if let Some(handshake) = connection.state.routed_by_host.get()
+        && let Some(policy) = table.policy_if_routed_by_host(connection.listener_port, host)
+        && policy
+            .tls
+            .as_ref()
+            .is_none_or(|allowed| handshake.satisfies(allowed))
+    {
+        return Ok(());
+    }
+    if connection.is_selected_by_host {
+        // The connection now counts for a tenant that cannot use it.
+        connection.retire();
+    }
+    Err(Cause::Misdirected)
 }
 
 /// Fails if another member of the shared address has a more specific hostname. Clients reuse a connection for all names of its certificate.

@@ -10,15 +10,12 @@ use std::time::{Duration, Instant};
 use api::{GatewayKey, TenantId};
 use http::{HeaderValue, Version};
 use shard_proxy_table::head::request::Parts;
-use shard_proxy_table::head::{AsValue, response};
+use shard_proxy_table::head::response;
 
 use super::kept_hops::Passing;
-use super::{
-    Client, ConnectionState, Member, Owner, Phase, RemoteMember, Socket, TerminatedTls, Worker,
-};
+use super::{Client, ConnectionState, Member, Phase, RemoteMember, Socket, TerminatedTls, Worker};
 use crate::base::config::ForwardConfig;
 use crate::headers::ForwardedHeaders;
-use crate::host;
 use crate::protocol::http1_connection::Http1Connection;
 use crate::protocol::streams::Streams;
 use crate::state::gateway::Gateway;
@@ -61,6 +58,8 @@ pub(crate) struct Connection {
     pub(crate) peer: SocketAddr,
     peer_text: OnceCell<Box<str>>,
     pub(crate) tls: bool,
+    /// Whether the host of a request has selected its Gateway, and not the socket or a handshake.
+    pub(crate) is_selected_by_host: bool,
     /// Server name of the TLS handshake, lower-case.
     pub(crate) server_name: Option<Box<str>>,
     pub(crate) forwarded: ForwardedHeaders,
@@ -85,7 +84,9 @@ pub(crate) struct Connection {
 /// The cached [`Connection`] of the last member and of the last guest.
 #[derive(Default)]
 pub(super) struct Views {
-    /// On a shared address without TLS.
+    /// Within TLS, from the first request for another member than that of the server name.
+    pub(super) front: OnceCell<Rc<Connection>>,
+    /// Only the view of a front has it.
     member: RefCell<Option<Rc<Connection>>>,
     pub(super) guest: RefCell<Option<Rc<Connection>>>,
     passing: OnceCell<Box<Passing>>,
@@ -115,7 +116,17 @@ impl Connection {
         tls: Option<Option<String>>,
         protocol: Protocol,
     ) -> Rc<Self> {
-        Self::with_guest(client, config, tls, protocol, None)
+        Rc::new(Self::with_guest(client, config, tls, protocol, None))
+    }
+
+    /// A view for the requests whose hosts select the Gateway of `client`.
+    pub(super) fn view_by_host(&self, client: &Client, config: Arc<ForwardConfig>) -> Rc<Self> {
+        let tls = self.tls.then_some(None);
+        Rc::new(Self {
+            is_selected_by_host: true,
+            retires_at: self.retires_at.clone(),
+            ..Self::with_guest(client, config, tls, self.protocol.clone(), None)
+        })
     }
 
     pub(super) fn with_guest(
@@ -124,20 +135,21 @@ impl Connection {
         tls: Option<Option<String>>,
         protocol: Protocol,
         guest: Option<Arc<Guest>>,
-    ) -> Rc<Self> {
+    ) -> Self {
         let Client { worker, socket, .. } = client;
         let queue = match &guest {
             Some(guest) => worker.scheduler.queue(&guest.tenant),
             None => worker.scheduler.queue(&socket.gateway.tenant.load()),
         };
         let age = config.connection_age_max - worker.random_part(config.connection_age_max / 10);
-        Rc::new(Self {
+        Self {
             gateway: Arc::clone(&socket.gateway),
             listener_port: socket.listener_port,
             public_port: socket.public_port,
             peer: client.peer,
             peer_text: OnceCell::new(),
             tls: tls.is_some(),
+            is_selected_by_host: false,
             forwarded: ForwardedHeaders {
                 client: header_value(client.peer.ip()),
                 port: socket.public_port,
@@ -156,7 +168,7 @@ impl Connection {
             views: OnceCell::new(),
             config,
             queue,
-        })
+        }
     }
 
     /// The connection without its protocol.
@@ -170,33 +182,24 @@ impl Connection {
         }
     }
 
-    /// The connection as the Gateway of a request sees it. On a shared address without TLS, the host of each request selects the Gateway.
+    /// The connection as the Gateway of a request sees it. On a shared address, the host of each
+    /// request selects the Gateway, unless the server name of a handshake has done so.
     /// `None` if the request must be passed on to another shard, or if one has passed it on.
     #[inline]
     pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Option<Rc<Self>> {
-        if self.gateway.is_front() && !self.tls {
+        let is_routed_by_host = if self.tls {
+            self.state.routed_by_host.get().is_some()
+        } else {
+            self.gateway.is_front()
+        };
+        if is_routed_by_host {
             self.for_host(parts)
         } else {
             Some(Rc::clone(self))
         }
     }
 
-    fn for_host(self: &Rc<Self>, parts: &Parts) -> Option<Rc<Self>> {
-        if self.socket.is_passed {
-            return None;
-        }
-        let owner = host::authority(parts).and_then(|authority| {
-            let host = host::matched(authority.as_value())?;
-            self.worker.members.find(&self.socket, &host)
-        });
-        match owner {
-            Some(Owner::Local(member)) => Some(self.for_member(member)),
-            Some(Owner::Remote(_)) => None,
-            None => Some(Rc::clone(self)),
-        }
-    }
-
-    /// A clear-text connection of a front as one of its members sees it.
+    /// A connection of a front as one of its members sees it.
     pub(crate) fn for_member(self: &Rc<Self>, member: Member) -> Rc<Self> {
         self.follow_member(&member.gateway.key);
         let views = self.views.get_or_init(Box::default);
@@ -224,8 +227,7 @@ impl Connection {
         let connection = last.get_or_insert_with(|| {
             let socket = self.socket.for_member(&self.worker, member);
             let (client, admitted) = self.client().transfer_to_member(socket);
-            let connection = Self::new(&client, client.config(), None, self.protocol.clone());
-            connection.retires_at.set(self.retires_at.get());
+            let connection = self.view_by_host(&client, client.config());
             connection
                 .refusal
                 .set(admitted.err().map(|refused| Refusal::Limit(refused.limit)));
@@ -264,13 +266,13 @@ impl Connection {
         }
     }
 
-    /// The hops of a clear-text connection of a front.
+    /// The hops of a connection of a front.
     pub(crate) fn passing(&self) -> &Passing {
         let views = self.views.get_or_init(Box::default);
         views.passing.get_or_init(Box::default)
     }
 
-    /// Gives a clear-text connection of a front to the tenant of a request that it passes on.
+    /// Gives a connection of a front to the tenant of a request that it passes on.
     pub(crate) fn admit_remote(&self, id: &TenantId) -> Result<(), Refusal> {
         let mut local = self.views.get_or_init(Box::default).member.borrow_mut();
         let mut remote = self.passing().tenant.borrow_mut();
@@ -305,10 +307,9 @@ impl Connection {
         PassedRequest { state, started }
     }
 
-    /// A view of a clear-text connection of a front that refuses its request.
+    /// A view of a connection of a front that refuses its request.
     pub(crate) fn refusing(&self, refusal: Refusal) -> Rc<Self> {
-        let config = Arc::clone(&self.config);
-        let refusing = Self::new(&self.client(), config, None, self.protocol.clone());
+        let refusing = self.view_by_host(&self.client(), Arc::clone(&self.config));
         refusing.refusal.set(Some(refusal));
         refusing
     }
@@ -324,12 +325,7 @@ impl Connection {
             stand_in.set_tracer(tracer);
             client.socket = self.socket.for_stand_in(stand_in);
         }
-        let view = Self::new(
-            &client,
-            Arc::clone(&self.config),
-            None,
-            self.protocol.clone(),
-        );
+        let view = self.view_by_host(&client, Arc::clone(&self.config));
         view.refusal.set(Some(Refusal::NoShard));
         let views = view.views.get_or_init(Box::default);
         views.waits_since.set(Some(started));

@@ -107,14 +107,16 @@ impl Connection {
             let tls = self
                 .tls
                 .then(|| self.server_name.as_deref().map(str::to_owned));
-            let view = Self::with_guest(
+            let mut view = Self::with_guest(
                 &client,
                 client.config_for(&guest.tenant),
                 tls,
                 self.protocol.clone(),
                 Some(guest),
             );
-            if self.socket.is_member && !self.tls {
+            view.is_selected_by_host = self.is_selected_by_host;
+            let view = Rc::new(view);
+            if self.is_selected_by_host {
                 self.socket.member_views.add(&view, Weak::new());
             }
             view

@@ -1,4 +1,4 @@
-//! The hops that one clear-text client connection keeps for its next requests, by serving shard.
+//! The hops that one client connection keeps for its next requests, by serving shard.
 //!
 //! No other client uses them, so a serving shard can treat each as the connection of that client,
 //! also for logins that belong to a connection.
@@ -10,11 +10,13 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use api::ShardId;
+use api_snapshot::config::{ClientLimits, ClientTimeouts, EarlyHints, HeaderCase};
 use api_snapshot::policy_facts::GatewaySecret;
+use minicbor::{Decode, Encode};
 use tokio::task::AbortHandle;
 
 use crate::protocol::http2::Link;
-use crate::protocol::tcp_socket::TcpSocket;
+use crate::protocol::transport::Transport;
 use crate::tenancy::shares::{OpenShare, Share, Tenant};
 
 /// Hops of one client connection. For one more, the least recently used one is closed.
@@ -22,10 +24,23 @@ const KEPT_MAX: usize = 8;
 
 /// A connection that a serving shard has accepted.
 pub(crate) struct Hop {
-    pub(crate) stream: TcpSocket,
+    pub(crate) stream: Transport,
     /// Whether it carries another protocol than HTTP.
     pub(crate) is_tunnel: bool,
     pub(crate) target: HopTarget,
+}
+
+/// The fields of the port's ClientPolicy that apply after the accept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) struct PortPolicy {
+    #[n(0)]
+    pub(crate) timeouts: ClientTimeouts,
+    #[n(1)]
+    pub(crate) limits: ClientLimits,
+    #[n(2)]
+    pub(crate) early_hints: EarlyHints,
+    #[n(3)]
+    pub(crate) header_case: HeaderCase,
 }
 
 /// A shard that may serve a member.
@@ -81,9 +96,9 @@ impl<T> Default for KeptHops<T> {
 
 impl<T> KeptHops<T> {
     /// Closes the hops for which `is_usable` is false.
-    pub(crate) fn retain(&self, is_usable: impl Fn(ShardId, &T) -> bool) {
+    pub(crate) fn retain(&self, is_usable: impl Fn(ShardId, &mut T) -> bool) {
         let mut all = self.0.borrow_mut();
-        all.retain(|kept| is_usable(kept.shard, &kept.hop));
+        all.retain_mut(|kept| is_usable(kept.shard, &mut kept.hop));
     }
 
     /// Takes the oldest hop to one of these shards. So a member keeps its hop, and its login.

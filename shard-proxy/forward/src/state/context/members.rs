@@ -95,7 +95,7 @@ impl<'a> Search<'a> {
         Self {
             front: &socket.gateway.key,
             port: socket.listener_port,
-            is_tls: matches!(socket.protocol, SocketProtocol::Tls(_)),
+            is_tls: socket.is_tls(),
             host,
             chosen: None,
             is_passed: socket.is_passed,

@@ -20,6 +20,7 @@ use crate::base::cause::ConnectionCause;
 use crate::base::config::ForwardConfig;
 use crate::protocol::client_certificates::ForwardedChain;
 use crate::protocol::http2::HeldBytes;
+use crate::protocol::negotiated_tls::NegotiatedTls;
 use crate::state::gateway::Gateway;
 use crate::tenancy::guests::Guest;
 use crate::tenancy::scheduler::MixedTask;
@@ -56,6 +57,10 @@ pub(crate) struct ConnectionState {
     descriptor: Cell<Option<RawFd>>,
     /// Whether its port and its listener served HTTP/3 when it began.
     pub(crate) advertises_http3: Cell<bool>,
+    /// The handshake of the client, if its listener routes by host.
+    pub(crate) routed_by_host: Cell<Option<NegotiatedTls>>,
+    /// With `routed_by_host`: whether the member of the server name has had a request.
+    pub(super) has_own_request: Cell<bool>,
     /// Set if the port has a ClientPolicy.
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
     /// The destination port in its PROXY header.
@@ -137,6 +142,8 @@ impl OpenConnection {
             is_loss_reported: Cell::new(false),
             descriptor: Cell::default(),
             advertises_http3: Cell::new(false),
+            routed_by_host: Cell::default(),
+            has_own_request: Cell::new(false),
             port_config: OnceCell::new(),
             proxied_port: Cell::default(),
             certificates: OnceCell::new(),
@@ -192,7 +199,7 @@ impl Drop for OpenConnection {
 
 impl ConnectionState {
     /// The socket that has accepted it. On a shared address, that is the one of the front.
-    pub(crate) fn socket(&self) -> &Socket {
+    pub(crate) fn socket(&self) -> &Rc<Socket> {
         &self.socket
     }
 

@@ -1,4 +1,4 @@
-//! A clear-text request for a member of a sharded front, on its entry shard and its serving shard.
+//! A request for a member of a sharded front, on its entry shard and its serving shard.
 //!
 //! The serving shard can send one byte before its response, which begins with `H`. So a request
 //! that it has not read can go to another shard, whatever its method and the size of its body.
@@ -28,7 +28,7 @@ pub(super) async fn serve(
     client: &Rc<Http1Connection>,
     mut parts: Parts,
 ) -> Result<bool, End> {
-    let view = if connection.socket.is_passed {
+    let view = if connection.is_hop_with_requests() {
         let accepted = hop::accept(connection, &mut parts);
         let signal: &[u8] = match accepted {
             Some((_, true)) => &[ACCEPTED],
@@ -37,12 +37,13 @@ pub(super) async fn serve(
         };
         let mut stream = &**client;
         stream.write_all(signal).await.map_err(|_| End::Aborted)?;
+        stream.flush().await.map_err(|_| End::Aborted)?;
         match accepted {
             Some((view, _)) => view,
             None => return Ok(false),
         }
     } else {
-        match pass_on(connection, client, &mut parts).await {
+        match pass_on(&connection.front_view(), client, &mut parts).await {
             Ok(ended) => return ended,
             Err(view) => view,
         }
@@ -56,8 +57,9 @@ pub(super) fn end_idle_hop(client: &Http1Connection) {
 }
 
 /// Copies the bytes of a connection that the serving shard has switched to another protocol.
-pub(super) async fn relay(connection: &Connection, client: &Http1Connection, hop: Box<Hop>) {
+pub(super) async fn relay(connection: &Rc<Connection>, client: &Http1Connection, hop: Box<Hop>) {
     // No further request can need the other hops.
+    let connection = connection.front_view();
     connection.passing().http1.retain(|_, _| false);
     let (stream, first) = client.raw();
     hop::relay(&connection.client(), stream, *hop, first).await;

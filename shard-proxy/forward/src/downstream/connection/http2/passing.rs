@@ -1,5 +1,5 @@
-//! A request of HTTP/2 in clear text for a member of a sharded front, on its entry shard and its
-//! serving shard. The hop has HTTP/2 too, and the serving shard has the time limits of requests.
+//! A request of HTTP/2 for a member of a sharded front, on its entry shard and its serving shard.
+//! The hop has HTTP/2 too, and the serving shard has the time limits of requests.
 
 use std::future::poll_fn;
 use std::net::IpAddr;
@@ -57,13 +57,13 @@ async fn serve(connection: Rc<Connection>, open: OpenStream, mut call: Call) {
     }
     let view = if call.request.refusal.is_some() {
         connection
-    } else if connection.socket.is_passed {
+    } else if connection.is_hop_with_requests() {
         match hop::accept(&connection, &mut call.request.parts) {
             Some((view, _)) => view,
             None => return call.sender.reset(Reason::REFUSED_STREAM),
         }
     } else {
-        match pass_on(&connection, &open, &mut call).await {
+        match pass_on(&connection.front_view(), &open, &mut call).await {
             Ok(()) => return,
             Err(view) => view,
         }
@@ -192,12 +192,12 @@ fn start(connection: &Connection, hop: Hop) -> Rc<SharedHop> {
         streams_max: connection.config.h2_streams_max,
         // The serving shard has checked the head of the backend, and added lines to it.
         head_bytes_max: 4 * worker.config.head_bytes_max,
-        scheme: "http",
+        scheme: if connection.tls { "https" } else { "http" },
     };
     let windows = worker.window_bytes.part(&tenant.label);
     let link = Link::new(settings, windows.of_tenant(tenant.id.clone()));
     let silence_max = worker.config.tunnel_peer_timeout;
-    let disappears = TcpProbe::of(&hop.stream).acknowledgements_stop(silence_max);
+    let disappears = TcpProbe::of(hop.stream.socket()).acknowledgements_stop(silence_max);
     let mut driver = Driver::new(Rc::clone(&link), hop.stream, BytesMut::new());
     let task = scheduler::spawn(async move {
         tokio::select! {

@@ -90,6 +90,7 @@ impl QuicPort {
             peer: key.client,
             proxied: None,
             is_last_resort,
+            decrypted: None,
         };
         // The ID is random, and selects the same worker for a repeated question.
         let owner = Owner {

@@ -22,8 +22,8 @@ use crate::protocol::http1::{
 };
 use crate::protocol::http1_connection::{ClientBody, Http1Connection};
 use crate::protocol::receive::poll_body;
-use crate::protocol::tcp_socket::TcpSocket;
 use crate::protocol::tcp_state::TcpProbe;
+use crate::protocol::transport::Transport;
 use crate::state::context::Connection;
 
 /// From the serving shard: it serves the request, so the body can follow.
@@ -51,7 +51,7 @@ pub(super) enum Outcome {
 pub(super) struct Exchange<'a> {
     connection: &'a Connection,
     client: &'a Rc<Http1Connection>,
-    hop: &'a mut TcpSocket,
+    hop: &'a mut Transport,
     input: BytesMut,
     upload: Upload,
 }
@@ -77,7 +77,7 @@ impl<'a> Exchange<'a> {
     pub(super) fn new(
         connection: &'a Connection,
         client: &'a Rc<Http1Connection>,
-        hop: &'a mut TcpSocket,
+        hop: &'a mut Transport,
         withheld: Option<Length>,
     ) -> Self {
         Self {
@@ -97,7 +97,7 @@ impl<'a> Exchange<'a> {
         request: &request::Parts,
     ) -> Result<Outcome, End> {
         let silence_max = self.connection.worker.config.tunnel_peer_timeout;
-        let disappears = TcpProbe::of(self.hop).acknowledgements_stop(silence_max);
+        let disappears = TcpProbe::of(self.hop.socket()).acknowledgements_stop(silence_max);
         tokio::select! {
             biased;
             outcome = self.transfer(message, request.method == Method::HEAD) => outcome,
@@ -108,6 +108,7 @@ impl<'a> Exchange<'a> {
     async fn transfer(mut self, message: BytesMut, is_head: bool) -> Result<Outcome, End> {
         // After an error, the hop can still have the reason for its end.
         let _ = self.hop.write_all(&message).await;
+        let _ = self.hop.flush().await;
         buffers::release(message);
         let (mut search, mut has_begun) = (Search::default(), false);
         let head = poll_fn(|cx| self.poll_head(cx, &mut search, &mut has_begun));
@@ -193,6 +194,7 @@ impl<'a> Exchange<'a> {
         write_response(&head, Length::Known(0), &mut bytes);
         bytes.extend_from_slice(&self.input);
         client.write_all(&bytes).await.map_err(|_| End::Aborted)?;
+        client.flush().await.map_err(|_| End::Aborted)?;
         Ok(Outcome::Switched)
     }
 
