@@ -38,6 +38,20 @@ pub const SHARED_SESSIONS_LABEL: &str = "shardway.dev/shared-sessions";
 /// - Value: names, separated by commas
 pub const IGNORE_ANNOTATION: &str = "shardway.dev/ignore-annotations";
 
+/// Marks an Ingress whose hosts `shardway switch` has sent to Shardway, so that `--undo` removes only
+/// the target that the command has set.
+///
+/// - Annotation on: Ingress
+/// - Set by: Shardway
+/// - Value: the addresses of Shardway, separated by commas
+pub const SWITCHED_ANNOTATION: &str = "shardway.dev/switched";
+
+/// The earlier and the current prefix of the annotations of external-dns.
+pub const EXTERNAL_DNS_PREFIXES: [&str; 2] = [
+    "external-dns.alpha.kubernetes.io/",
+    "external-dns.kubernetes.io/",
+];
+
 /// The name of an object for an IngressClass with its own address, from that for the shared address.
 /// The chart names its GatewayClasses by the same rule.
 pub fn for_class(shared: &str, class: Option<&str>) -> String {

@@ -10,7 +10,7 @@ use crate::namespace::Namespace;
 use crate::translate::Output;
 use crate::{
     apply, check, console, diff, explain, get, logs, manifest, migrate, moves, output, plan,
-    rollback, selection, survey, up, usage, wait,
+    rollback, selection, survey, switch, up, usage, wait,
 };
 
 #[derive(Debug, Subcommand)]
@@ -42,6 +42,8 @@ pub(crate) enum Command {
     Survey(survey::Survey),
     /// Convert Ingresses with the annotations of ingress-nginx, or policies of Envoy Gateway. Exits with 1 if a setting is lost
     Migrate(Box<migrate::Migrate>),
+    /// Let external-dns send hosts of Ingresses to Shardway, or back to their old controller
+    Switch(switch::Switch),
     /// Print a script that completes commands and flags; in bash, zsh and fish also kinds, names and namespaces
     Completion { shell: clap_complete::Shell },
     /// Show the versions of this program and of the operator
@@ -198,6 +200,7 @@ impl Command {
             Self::Apply(apply) => (apply.yes, apply.filename.iter().any(is_input)),
             Self::Restore { file, yes, .. } => (*yes, is_input(file)),
             Self::Rollback(rollback) => (rollback.yes, false),
+            Self::Switch(switch) => (switch.yes, false),
             Self::Drain { yes, .. } | Self::Rebalance { yes, .. } | Self::Recover { yes, .. } => {
                 (*yes, false)
             }

@@ -10,7 +10,7 @@ use clap::builder::StyledStr;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Basic commands",           &["up", "console", "get", "apply", "wait"]),
     ("Troubleshooting commands", &["status", "describe", "explain", "logs", "top", "doctor"]),
-    ("Manifest commands",        &["check", "plan", "diff", "translate", "survey", "migrate"]),
+    ("Manifest commands",        &["check", "plan", "diff", "translate", "survey", "migrate", "switch"]),
     ("Rollout commands",         &["revisions", "manifest", "rollout", "rollback"]),
     ("Tenant and shard commands", &["shards", "placement", "slo", "usage", "drain", "rebalance"]),
     ("Recovery commands",        &["backup", "restore", "recover"]),

@@ -56,6 +56,7 @@ mod slo;
 mod status;
 mod store;
 mod survey;
+mod switch;
 mod table;
 mod targets;
 mod tenancy;
@@ -231,6 +232,7 @@ async fn change(
     let text = match command {
         Command::Rollback(rollback) => return Box::pin(rollback.run(client, consent)).await,
         Command::Apply(apply) => return Box::pin(apply.run(client, consent)).await,
+        Command::Switch(switch) => return Box::pin(switch.run(client, consent)).await,
         Command::Drain {
             shard, undo: true, ..
         } => moves::undo_drain(client, consent, shard).await?,

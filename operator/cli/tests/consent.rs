@@ -46,6 +46,7 @@ fn a_script_gets_the_target_on_standard_error_and_no_question() {
         "recover",
         "drain 1",
         "rebalance",
+        "switch shop.test",
     ] {
         let errors = String::from_utf8(place.run(&format!("shardway {command}")).stderr).unwrap();
         assert!(

@@ -52,13 +52,15 @@ spec:
 }
 
 func TestIngress(t *testing.T) {
-	installed, step := namespace{t, system}, ingressGuide(t, "adopt", "compare", "move", "go back", "remove", "convert", "delete")
+	installed, step := namespace{t, system}, ingressGuide(t, "adopt", "replay", "switch", "go back", "compare", "hand over", "remove", "convert", "delete")
 	// These undo the commands of the guide.
 	setValues(t, "{}")
 	t.Cleanup(func() { installed.kubectl("delete", "configmap/ingress-nginx-controller", "--ignore-not-found") })
 	installCertManager(t)
 	nginx := installNginx(t)
-	shop, blog := newNamespace(t, "shop"), newNamespace(t, "blog")
+	shop, blog, wiki := newNamespace(t, "shop"), newNamespace(t, "blog"), newNamespace(t, "wiki")
+	wiki.backend("wiki", "v3")
+	wiki.apply(siteManifest("wiki"))
 	shop.backend("shop", "v1")
 	blog.backend("blog", "v2")
 	shop.apply(siteManifest("shop"))
@@ -77,6 +79,8 @@ func TestIngress(t *testing.T) {
 	}
 	public, admin := site("shop", "/"), site("shop", "/admin")
 	responds(t, public, "v1")
+	responds(t, site("wiki", "/"), "v3")
+	stopWiki := traffic(t, site("wiki", "/"))
 	// A watch also shows a status that the other controller overwrites at once.
 	watch := start(t, "kubectl", "get", "ingresses", "--namespace=shop", "--watch",
 		`--output=jsonpath=[{.metadata.name}={.status.loadBalancer.ingress[*].ip}]`).log
@@ -96,25 +100,34 @@ func TestIngress(t *testing.T) {
 	early, found := admin, ""
 	early.resolve = func() string {
 		if found == "" {
-			found, _ = try("", "kubectl", "get", "gateway/shared", "--namespace", system, "--output=jsonpath={.status.addresses[0].value}")
+			found, _ = try("", "kubectl", "get", "gateway/shared-nginx", "--namespace", system, "--output=jsonpath={.status.addresses[0].value}")
 		}
 		return found
 	}
 	stopEarly := trafficWith(t, early, func(got response) bool { return got.body == nil })
 
 	step("adopt")
-	step("compare")
-	shardway, history := installed.address("shared"), nginx
-	expectStatuses("statuses while the class is only adopted", history)
+	step("replay")
+	shardway, history := installed.address("shared-nginx"), nginx
 	expect(t, "Shardway has written to an adopted Ingress", false,
 		strings.Contains(shop.kubectl("get", "ingresses", "--output=jsonpath={.items[*].metadata.managedFields[*].manager}"), "shardway"))
-	for _, move := range [][2]string{{"move", shardway}, {"go back", nginx}, {"move", shardway}} {
+	for _, move := range [][2]string{{"switch", shardway}, {"go back", nginx}, {"switch", shardway}} {
 		step(move[0])
 		eventually(t, "the record", move[1], public.resolve)
 		expect(t, "responses", "v1", public.outcomes())
 		history += " " + move[1]
 	}
 	stopEarly()
+	step("compare")
+	expectStatuses("statuses while only one host is switched", nginx)
+	expect(t, "records of the other host", nginx, published(dns, "wiki"))
+	step("hand over")
+	eventually(t, "the record of the other host", shardway, site("wiki", "/").resolve)
+	for _, one := range []namespace{shop, wiki} {
+		eventually(t, "the statuses", shardway+" "+shardway, func() string {
+			return one.kubectl("get", "ingresses", "--output=jsonpath={.items[*].status.loadBalancer.ingress[*].ip}")
+		})
+	}
 	step("remove")
 	namespace{t, "ingress-nginx"}.wait("delete", "pods", "--all")
 
@@ -137,7 +150,7 @@ func TestIngress(t *testing.T) {
 		events := blog.kubectl("events", "--for=ingress/blog", "--types=Warning")
 		return regexp.MustCompile(`SettingRefused.*auth-type.*shardway\.dev/ignore-annotations`).MatchString(events)
 	})
-	eventually(t, "the refused path answers 500", true, func() bool { return strings.HasPrefix(site("blog", "/").send().outcome, "500") })
+	eventually(t, "the refused path answers 503", true, func() bool { return strings.HasPrefix(site("blog", "/").send().outcome, "503") })
 	blog.kubectl("annotate", "ingress/blog", "shardway.dev/ignore-annotations=auth-type")
 	responds(t, site("blog", "/"), "v2")
 
@@ -148,12 +161,13 @@ func TestIngress(t *testing.T) {
 	eventually(t, "Ingresses after the challenge", 0, func() int { return len(shop.get("ingresses")) })
 	expect(t, "responses without Ingresses", "v1", public.outcomes())
 	expect(t, "the redirect", "308", request{address: shardway, url: "http://shop.example.org/"}.outcomes())
-	expectStatuses("all statuses", history)
+	expectStatuses("all statuses", nginx+" "+shardway)
+	expect(t, "all records of the other host", nginx+" "+shardway, published(dns, "wiki"))
 	expect(t, "all records", history, published(dns, "shop"))
 	expect(t, "deleted records", "", regexp.MustCompile("DELETE: .*").FindString(read(t, dns)))
-	result(t, "Adopt, compare, move, go back, move, remove, a killed leader, and the move to the Gateway API: 0 of %d HTTPS requests to the published "+
-		"address failed, and the ConfigMap's restriction refused %d of %[2]d. The status and the record changed only with the three moves. "+
-		"The Ingress solver gets a first certificate and two renewals through Shardway. A refused annotation has an Event.", stopPublic(), stopAdmin())
+	result(t, "Survey, adopt, replay, switch one host, go back, switch, compare, hand over, remove, a killed leader, and the move to the Gateway API: "+
+		"0 of %d HTTPS requests to the published addresses failed, and the ConfigMap's restriction refused %d of %[2]d. A record changed only when its host moved. "+
+		"The Ingress solver gets a first certificate and two renewals through Shardway. A refused annotation has an Event.", stopPublic()+stopWiki(), stopAdmin())
 }
 
 // ingressGuide gives names to all `bash` blocks of docs/ingress.md, and returns a function that runs one.

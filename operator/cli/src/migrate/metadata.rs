@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
+use api::ingress::{EXTERNAL_DNS_PREFIXES, SWITCHED_ANNOTATION};
 use operator_ingress::{Conversion, Generated, is_ingress, prune};
 use operator_objects::Document;
 use serde_json::{Value, json};
@@ -18,11 +19,6 @@ const LABELS_OF_TOOLS: [&str; 7] = [
     "helm.sh/",
     "helm.toolkit.fluxcd.io/",
     "kustomize.toolkit.fluxcd.io/",
-];
-/// The earlier and the current prefix of its annotations.
-const EXTERNAL_DNS: [&str; 2] = [
-    "external-dns.alpha.kubernetes.io/",
-    "external-dns.kubernetes.io/",
 ];
 
 /// Copies the metadata of each source to its objects.
@@ -48,10 +44,16 @@ pub(super) fn copy(conversion: &mut Conversion, documents: &[Document]) {
         }
         for (name, value) in entries("annotations") {
             // external-dns reads the target from the Gateway, and all else from routes.
-            let is_read = match EXTERNAL_DNS
+            let is_read = match EXTERNAL_DNS_PREFIXES
                 .iter()
                 .find_map(|start| name.strip_prefix(start))
             {
+                // The Gateway has that address itself, also after it changes.
+                Some("target")
+                    if source.object["metadata"]["annotations"][SWITCHED_ANNOTATION] == *value =>
+                {
+                    false
+                }
                 Some("target") => document.kind == "Gateway",
                 Some(_) => document.kind.ends_with("Route"),
                 None => false,

@@ -69,6 +69,7 @@ fn the_roles_of_the_chart_and_the_limits_of_tenants_are_enforced() {
             migrate::the_api_server_accepts_converted_ingresses(cluster, package);
             migrate::the_api_server_accepts_converted_policies(cluster, package);
             migrate::only_ingresses_of_the_own_class_are_served(&example);
+            migrate::a_host_switches_only_with_all_its_ingresses(&example, package);
             doctor::objects_that_differ_from_0_1_0_are_named(cluster, package);
             doctor::a_missing_right_is_named(cluster, package);
         },

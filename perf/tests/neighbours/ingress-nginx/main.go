@@ -1,6 +1,7 @@
 // Command ingress-nginx takes the place of that controller in the test `ingress`. It configures nginx, and writes the status of Ingresses.
 //
-// It knows only what the test needs: prefixes, one certificate for each host, the redirect to HTTPS, HSTS and whitelist-source-range.
+// It knows only what the test needs: prefixes, one certificate for each host, the redirect to HTTPS, HSTS, whitelist-source-range
+// and the default format of the access log.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"maps"
 	"net/http"
@@ -23,14 +25,20 @@ import (
 const (
 	// nginx serves until kube-proxy has seen the end of its pod.
 	drain = 8 * time.Second
-	head  = `daemon off; pid /tmp/pid; events {} http { access_log off;
+	head  = `daemon off; pid /tmp/pid; events {} http {
+log_format upstreaminfo '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" "$http_user_agent" '
+  '$request_length $request_time [$proxy_upstream_name] [] $upstream_addr $upstream_response_length $upstream_response_time $upstream_status $request_id';
+access_log /tmp/access.log upstreaminfo; uninitialized_variable_warn off;
 client_body_temp_path /tmp/1; proxy_temp_path /tmp/2; fastcgi_temp_path /tmp/3; scgi_temp_path /tmp/4; uwsgi_temp_path /tmp/5;
-server { listen 8080; return 404; }
+server { listen %d; set $proxy_upstream_name upstream-default-backend; return 404; }
 `
 )
 
 var (
 	class        = flag.String("ingress-class", "nginx", "the class of the Ingresses")
+	configMap    = flag.String("configmap", "", "NAMESPACE/NAME of the settings")
+	httpPort     = flag.Int("http-port", 80, "the port for HTTP")
+	httpsPort    = flag.Int("https-port", 443, "the port for HTTPS")
 	updateStatus = flag.Bool("update-status", true, "write the address of the Service to the Ingresses")
 )
 
@@ -64,7 +72,9 @@ type path struct {
 }
 
 func main() {
-	flag.Parse()
+	// As in the real chart, the first argument is the name of the controller.
+	check(flag.CommandLine.Parse(os.Args[2:]))
+	go printLog()
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
 	nginx := exec.Command("/usr/local/bin/nginx", "-c", "/tmp/nginx.conf")
@@ -87,32 +97,43 @@ func main() {
 	time.Sleep(drain)
 }
 
+// printLog copies the access log to standard output. The container has no /dev/stdout that nginx could open.
+func printLog() {
+	file, err := os.Create("/tmp/access.log")
+	for ; err == nil; time.Sleep(100 * time.Millisecond) {
+		_, err = io.Copy(os.Stdout, file)
+	}
+	check(err)
+}
+
 func configure(ingresses []object[string]) string {
-	defaults, servers := get[string]("ingress-nginx", "configmaps", "ingress-nginx-controller").Data, map[string]string{}
+	namespace, name, _ := strings.Cut(*configMap, "/")
+	defaults, servers := get[string](namespace, "configmaps", name).Data, map[string]string{}
 	for _, one := range ingresses {
 		allowed := cmp.Or(one.Metadata.Annotations["nginx.ingress.kubernetes.io/whitelist-source-range"], defaults["whitelist-source-range"], "all")
 		for _, rule := range one.Spec.Rules {
 			for _, entry := range one.Spec.TLS {
 				if secret := get[[]byte](one.Metadata.Namespace, "secrets", entry.SecretName).Data; secret != nil {
-					servers[rule.Host] += fmt.Sprintf(`listen 8443 ssl; ssl_certificate "data:%s"; ssl_certificate_key "data:%s";
+					servers[rule.Host] += fmt.Sprintf(`listen %d ssl; ssl_certificate "data:%s"; ssl_certificate_key "data:%s";
 add_header Strict-Transport-Security "max-age=31536000; includeSubDomains";
 set $url $scheme$uri; if ($url ~ "^http/(?!.well-known/acme-challenge)") { return 308 https://$host$request_uri; }
-`, secret["tls.crt"], secret["tls.key"])
+`, *httpsPort, secret["tls.crt"], secret["tls.key"])
 				}
 			}
 			for _, path := range rule.HTTP.Paths {
 				if address := get[string](one.Metadata.Namespace, "services", path.Backend.Service.Name).Spec.ClusterIP; address != "" {
+					upstream := fmt.Sprintf("%s-%s-%d", one.Metadata.Namespace, path.Backend.Service.Name, path.Backend.Service.Port.Number)
 					for _, location := range []string{"= " + path.Path, strings.TrimSuffix(path.Path, "/") + "/"} {
-						servers[rule.Host] += fmt.Sprintf("location %s { allow %s; deny all; proxy_set_header Host $host; proxy_pass http://%s:%d; }\n",
-							location, strings.ReplaceAll(allowed, ",", "; allow "), address, path.Backend.Service.Port.Number)
+						servers[rule.Host] += fmt.Sprintf("location %s { set $proxy_upstream_name %s; allow %s; deny all; proxy_set_header Host $host; proxy_pass http://%s:%d; }\n",
+							location, upstream, strings.ReplaceAll(allowed, ",", "; allow "), address, path.Backend.Service.Port.Number)
 					}
 				}
 			}
 		}
 	}
-	config := head
+	config := fmt.Sprintf(head, *httpPort)
 	for _, host := range slices.Sorted(maps.Keys(servers)) {
-		config += fmt.Sprintf("server { listen 8080; server_name %s;\n%s}\n", host, servers[host])
+		config += fmt.Sprintf("server { listen %d; server_name %s;\n%s}\n", *httpPort, host, servers[host])
 	}
 	return config + "}"
 }

@@ -121,3 +121,54 @@ pub(crate) fn only_ingresses_of_the_own_class_are_served(example: &Example<'_>) 
         ["", ""]
     );
 }
+
+/// Needs the Ingresses of [`only_ingresses_of_the_own_class_are_served`].
+pub(crate) fn a_host_switches_only_with_all_its_ingresses(
+    example: &Example<'_>,
+    package: &Package,
+) {
+    let switch = |line: &str| {
+        let mut command = example.cluster.command(package.programs.join("shardway"));
+        let output = command
+            .arg("switch")
+            .args(line.split(' '))
+            .output()
+            .unwrap();
+        (
+            output.status.success(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
+    };
+    let targets = || {
+        let field = r".metadata.annotations.external-dns\.alpha\.kubernetes\.io/target";
+        ["own", "both", "waf", "foreign"].map(|name| {
+            example.kubectl(&format!(
+                "-n globex get ingress {name} -o jsonpath={{{field}}}"
+            ))
+        })
+    };
+    example.kubectl("-n globex create ingress both --class=shardway --rule=own.test/b*=api:80 --rule=www.own.test/*=api:80");
+    for (line, reason) in [
+        ("typo.test", "no Ingress has the host typo.test"),
+        ("foreign.test", "serves none of these"),
+        ("own.test", "also has www.own.test"),
+        ("own.test www.own.test waf.test", "--force"),
+    ] {
+        let (succeeds, errors) = switch(line);
+        assert!(!succeeds && errors.contains(reason), "{line}: {errors}");
+    }
+    let succeeds = |line: &str| {
+        let (succeeds, errors) = switch(line);
+        assert!(succeeds, "{line}: {errors}");
+    };
+    succeeds("own.test www.own.test --dry-run");
+    assert_eq!(targets(), ["", "", "", ""]);
+    let address = example.shared_address.as_str();
+    succeeds("own.test www.own.test");
+    assert_eq!(targets(), [address, address, "", ""]);
+    succeeds("waf.test --force");
+    succeeds("--undo www.own.test");
+    assert_eq!(targets(), ["", "", address, ""]);
+    succeeds("--undo --all");
+    assert_eq!(targets(), ["", "", "", ""]);
+}

@@ -29,7 +29,7 @@ spec:
       containers:
       - name: controller
         image: ingress-nginx:dev
-        args: [--ingress-class=nginx]
+        args: [/nginx-ingress-controller, --ingress-class=nginx, --configmap=ingress-nginx/ingress-nginx-controller, --http-port=8080, --https-port=8443]
         # Go then trusts the API server.
         env: [{name: SSL_CERT_FILE, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt}]
         readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2, timeoutSeconds: 10}

@@ -1,0 +1,205 @@
+//! Whether one Ingress can move, and the annotations that move it. [pure]
+
+use std::fmt;
+
+use api::condition::{Reason, types};
+use api::ingress::{EXTERNAL_DNS_PREFIXES, SWITCHED_ANNOTATION};
+use operator_status::verdict::{Condition, Verdict, verdict};
+use serde_json::{Value, json};
+
+use super::hosts::published_by;
+use crate::objects::{list, text};
+use crate::query::Id;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Readiness {
+    /// Another controller has the Ingress alone.
+    OtherClass(String),
+    Pending(String),
+    /// `addresses` are separated by commas.
+    Served {
+        addresses: String,
+        problems: Vec<String>,
+    },
+    /// Not even `--force` moves it.
+    Impossible(String),
+}
+
+/// A patch of one Ingress.
+#[derive(Debug)]
+pub(super) struct Change {
+    pub(super) ingress: Id,
+    /// As in a merge patch, null removes an annotation.
+    pub(super) annotations: Value,
+    hosts: Vec<String>,
+    /// What external-dns publishes after the patch.
+    addresses: String,
+}
+
+/// Judges an Ingress that has the operator's status.
+pub(super) fn readiness(ingress: &Value) -> Readiness {
+    let status = &ingress["status"];
+    let first = &status["conditions"][0];
+    if first["reason"] == Reason::OtherClass {
+        return Readiness::OtherClass(text(&first["message"]));
+    }
+    let addresses: Vec<String> = list(&status["addresses"])
+        .map(|address| text(&address["value"]))
+        .collect();
+    let addresses = addresses.join(",");
+    let judged = |is_strict| {
+        let goal = Condition {
+            condition: types::PROPAGATED,
+            is_strict,
+        };
+        verdict(status, &ingress["metadata"]["generation"], goal)
+    };
+    match (judged(false), judged(true)) {
+        (Verdict::Met(..), _) if addresses.is_empty() => {
+            Readiness::Pending("Shardway has no address yet".into())
+        }
+        (Verdict::Met(_, problems), _) => match own_target(ingress) {
+            Some((name, target)) => Readiness::Impossible(format!(
+                "{name} sends its clients to {target}; point that at {addresses}, or remove the annotation"
+            )),
+            None => Readiness::Served {
+                addresses,
+                problems,
+            },
+        },
+        (_, Verdict::Refused(reason)) => Readiness::Impossible(reason),
+        (_, Verdict::Pending(reason) | Verdict::Blocked(reason) | Verdict::Met(reason, _)) => {
+            Readiness::Pending(reason)
+        }
+    }
+}
+
+pub(super) fn is_switched(ingress: &Value) -> bool {
+    ingress["metadata"]["annotations"][SWITCHED_ANNOTATION].is_string()
+}
+
+impl Change {
+    pub(super) fn to_shardway(id: &Id, ingress: &Value, addresses: String) -> Self {
+        let names = target_names().chain([SWITCHED_ANNOTATION.to_owned()]);
+        let annotations = names.map(|name| (name, json!(addresses))).collect();
+        Self::new(id, ingress, annotations, addresses)
+    }
+
+    /// A target that the user has edited since the switch stays.
+    pub(super) fn back(id: &Id, ingress: &Value) -> Self {
+        let present = &ingress["metadata"]["annotations"];
+        let names = target_names().filter(|name| present[name] == present[SWITCHED_ANNOTATION]);
+        let names = names.chain([SWITCHED_ANNOTATION.to_owned()]);
+        let annotations = names.map(|name| (name, Value::Null)).collect();
+        let of_status: Vec<&str> = list(&ingress["status"]["loadBalancer"]["ingress"])
+            .filter_map(|entry| entry["ip"].as_str().or(entry["hostname"].as_str()))
+            .collect();
+        let addresses =
+            own_target(ingress).map_or_else(|| of_status.join(","), |(_, target)| target);
+        Self::new(id, ingress, annotations, addresses)
+    }
+
+    fn new(id: &Id, ingress: &Value, annotations: Value, addresses: String) -> Self {
+        Self {
+            ingress: id.clone(),
+            annotations,
+            hosts: published_by(ingress).into_iter().collect(),
+            addresses,
+        }
+    }
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let addresses = if self.addresses.is_empty() {
+            "no address"
+        } else {
+            &self.addresses
+        };
+        write!(
+            f,
+            "{}: {} -> {addresses}",
+            self.ingress,
+            self.hosts.join(", ")
+        )
+    }
+}
+
+fn target_names() -> impl Iterator<Item = String> {
+    EXTERNAL_DNS_PREFIXES
+        .iter()
+        .map(|prefix| format!("{prefix}target"))
+}
+
+/// The name and the value of a target annotation that `switch` has not set.
+fn own_target(ingress: &Value) -> Option<(String, String)> {
+    let annotations = &ingress["metadata"]["annotations"];
+    let mut targets = target_names().filter_map(|name| Some((annotations.get(&name)?, name)));
+    let (target, name) =
+        targets.find(|(target, _)| **target != annotations[SWITCHED_ANNOTATION])?;
+    Some((name, text(target)))
+}
+
+#[cfg(test)]
+mod tests {
+    use api::Kind;
+
+    use super::*;
+
+    const TARGET: &str = "external-dns.alpha.kubernetes.io/target";
+
+    fn served(annotations: &Value) -> Value {
+        let propagated = json!({"type": "Propagated", "status": "True", "reason": "Propagated", "observedGeneration": 1});
+        json!({
+            "metadata": {"generation": 1, "annotations": annotations},
+            "spec": {"rules": [{"host": "shop.test"}]},
+            "status": {
+                "conditions": [propagated],
+                "addresses": [{"value": "192.0.2.2"}, {"value": "2001:db8::2"}],
+                "loadBalancer": {"ingress": [{"hostname": "old.test"}]},
+            },
+        })
+    }
+
+    #[test]
+    fn an_ingress_waits_for_its_current_version_and_for_an_address() {
+        let mut ingress = served(&json!({}));
+        let addresses = "192.0.2.2,2001:db8::2".into();
+        assert_eq!(
+            readiness(&ingress),
+            Readiness::Served {
+                addresses,
+                problems: Vec::new()
+            }
+        );
+        ingress["metadata"]["generation"] = json!(2);
+        assert!(matches!(readiness(&ingress), Readiness::Pending(_)));
+        ingress["metadata"]["generation"] = json!(1);
+        ingress["status"]["addresses"] = json!([]);
+        assert!(matches!(readiness(&ingress), Readiness::Pending(_)));
+    }
+
+    #[test]
+    fn a_target_of_the_user_is_neither_replaced_nor_removed() {
+        let id = Id::new(Kind::Ingress.into(), "shop", "web");
+        let own = served(&json!({TARGET: "tunnel.test"}));
+        assert!(matches!(readiness(&own), Readiness::Impossible(_)));
+
+        let mut annotations = Change::to_shardway(&id, &own, "192.0.2.9".into()).annotations;
+        assert!(matches!(
+            readiness(&served(&annotations)),
+            Readiness::Served { .. }
+        ));
+        let back = Change::back(&id, &served(&annotations));
+        assert_eq!(back.annotations.get(TARGET), Some(&Value::Null));
+        assert_eq!(back.to_string(), "Ingress shop/web: shop.test -> old.test");
+
+        annotations[TARGET] = json!("tunnel.test");
+        let back = Change::back(&id, &served(&annotations));
+        assert_eq!(back.annotations.get(TARGET), None);
+        assert_eq!(
+            back.to_string(),
+            "Ingress shop/web: shop.test -> tunnel.test"
+        );
+    }
+}
