@@ -133,7 +133,7 @@ impl App {
             "store": if config.store == StoreSpec::Raft { "raft" } else { "etcd" },
             "placeholders": config.placeholders.is_some(),
             "servesIngresses": config.ingress.is_enabled() || config.placeholders.is_some(),
-            "mergedIngressClasses": config.ingress.given().merged_classes(),
+            "mergedIngressClasses": config.ingress.as_given().merged_classes(),
         });
         let info_file = config.data.join("operator.json");
         std::fs::write(&info_file, info.to_string())

@@ -15,9 +15,6 @@
 {{/* The adopted classes on the shared address, if there are several and that may be a mistake. */}}
 {{- define "shardway.mergedIngressClasses" -}}
 {{- $merged := .Values.ingress.adopt | default list | uniq }}
-{{- range .Values.ingress.classes }}
-{{- range prepend (.aliases | default list) .name }}{{ $merged = without $merged . }}{{ end }}
-{{- end }}
 {{- if and (gt (len $merged) 1) (not .Values.ingress.oneAddress) }}{{ join ", " $merged }}{{ end -}}
 {{- end -}}
 

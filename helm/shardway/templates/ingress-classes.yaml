@@ -4,6 +4,7 @@
 {{- $key := printf "ingress.classes[%d]" $index }}
 {{- range prepend (.aliases | default list) .name }}
 {{- if has . $seen }}{{ fail (printf "%s: the class %s is listed twice; keep one" $key .) }}{{ end }}
+{{- if has . ($.Values.ingress.adopt | default list) }}{{ fail (printf "%s: the class %s is in ingress.adopt too; remove it there" $key .) }}{{ end }}
 {{- $seen = append $seen . }}
 {{- end }}
 {{- if .withoutClass }}{{ $classless = add1 $classless }}{{ end }}

@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use operator_ingress::Settings;
 use serde_json::{Value, json};
 
 use crate::helm_values::{merge, parameter, set, split};
 use crate::input::parse_settings;
+use crate::input::variables::{self, StandIns};
+use crate::objects::list;
 use crate::offline::ingress_settings;
 
 #[derive(Debug, clap::Args)]
@@ -32,6 +34,21 @@ pub(crate) struct ChartValues {
 
 impl ChartFlags {
     pub(crate) fn read(&self) -> anyhow::Result<ChartValues> {
+        let values = self.values()?;
+        if let Some(name) = variables::names(&values["ingress"]).first() {
+            bail!("the settings for Ingresses have the variable ${{{name}}}; replace it");
+        }
+        ChartValues::new(&values)
+    }
+
+    /// Assumes a name for each variable, so the result must not reach a manifest.
+    pub(crate) fn read_with_stand_ins(&self) -> anyhow::Result<ChartValues> {
+        let mut values = self.values()?;
+        StandIns::default().fill_names(&mut values);
+        ChartValues::new(&values)
+    }
+
+    fn values(&self) -> anyhow::Result<Value> {
         let mut values = json!({});
         for path in &self.settings {
             let text = std::fs::File::open(path).and_then(api_yaml::read);
@@ -51,17 +68,38 @@ impl ChartFlags {
                 .with_context(|| format!("--set {entry}: write ingress.NAME=VALUE"))?;
             set(&mut values, path, parameter(text)).map_err(|error| anyhow!(error))?;
         }
-        let (ingress, mut settings) = (values.get("ingress").cloned(), ingress_settings());
+        Ok(values)
+    }
+}
+
+impl ChartValues {
+    fn new(values: &Value) -> anyhow::Result<Self> {
+        let ingress = values.get("ingress").map(with_defaults);
+        let mut settings = ingress_settings();
         if let Some(ingress) = &ingress {
             settings
                 .apply_values(ingress)
                 .map_err(|error| anyhow!(error))?;
         }
         let gateway_class = values["sharedAddress"]["className"].as_str();
-        Ok(ChartValues {
+        Ok(Self {
             ingress,
             settings,
             gateway_class: gateway_class.map(str::to_owned),
         })
     }
+}
+
+/// Adds what the templates of the chart add to `ingress`.
+fn with_defaults(ingress: &Value) -> Value {
+    let mut all = json!({"className": "shardway"});
+    merge(&mut all, ingress);
+    let adopts = list(&all["adopt"]).next().is_some() || all["withoutClass"] == true;
+    if adopts && all["configMap"].as_str().is_none_or(str::is_empty) {
+        all["configMap"] = "ingress-nginx/ingress-nginx-controller".into();
+    }
+    if !adopts && all["enabled"] != true {
+        all["className"] = Value::Null;
+    }
+    all
 }

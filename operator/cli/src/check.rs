@@ -66,7 +66,7 @@ pub(crate) struct Check {
 impl Check {
     pub(crate) fn run(&self) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
-        let settings = self.chart.read()?.settings;
+        let settings = self.chart.read_with_stand_ins()?.settings;
         let findings = if self.assume || self.repository.renders() || !self.from.is_empty() {
             let (old, new) = self.repository.read(&self.from, &paths)?;
             repository::find(old, new, self.assume, &settings)

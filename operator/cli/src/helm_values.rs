@@ -52,7 +52,7 @@ pub(crate) fn parameter(text: &str) -> Value {
     let list = text
         .strip_prefix('{')
         .and_then(|rest| rest.strip_suffix('}'));
-    match (list, text) {
+    match (list, text.to_ascii_lowercase().as_str()) {
         (Some(items), _) => {
             let items = items.split(',').filter(|item| !item.is_empty());
             items.collect()

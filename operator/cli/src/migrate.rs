@@ -106,8 +106,7 @@ impl Migrate {
             }
             (true, _) => {
                 let cluster = cluster.await?;
-                let documents =
-                    input::from_cluster(&cluster, namespace, choice.config_map.as_ref()).await?;
+                let documents = input::from_cluster(&cluster, namespace, &choice).await?;
                 if !is_proof {
                     policies = Some(Box::pin(list_policies(&cluster, namespace, true)).await);
                 }

@@ -45,7 +45,7 @@ impl<'a> Source<'a> {
     }
 }
 
-/// The releases of the chart of ingress-nginx that some files describe.
+/// The releases of the chart of ingress-nginx that some files describe, as they are written.
 pub(crate) fn releases_in(manifests: &Manifests) -> Vec<Release> {
     let may_have = |text: &str| text.contains("ingress-nginx") || text.contains("controller");
     if !manifests.texts().any(|(_, text)| may_have(text)) {
@@ -58,7 +58,14 @@ pub(crate) fn releases_in(manifests: &Manifests) -> Vec<Release> {
     let sources = files
         .iter()
         .flat_map(|(path, documents)| Source::all_in(path, documents));
-    releases(&sources.collect::<Vec<_>>())
+    let sources: Vec<_> = sources.collect();
+    let mut found = releases(&sources);
+    for release in &mut found {
+        if releases::may_be_patched(release, &sources) {
+            release.values = Err("a patch can change its values, so it must be rendered".into());
+        }
+    }
+    found
 }
 
 /// Adds those of the ConfigMaps that exist, unless `documents` has them.

@@ -113,12 +113,26 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
     let controllers = Controller::all_in(&input.documents);
     ensure!(
         !controllers.is_empty(),
-        "the input has no Deployment, DaemonSet or Helm values of ingress-nginx; add them, or survey the cluster"
+        "the input has no Deployment, DaemonSet or Helm values of ingress-nginx; add them, or survey the cluster. A file of values may need nginx in its name"
     );
     let (mut entries, mut found, mut needs) = (Vec::new(), Vec::new(), Needs::default());
     let classes = classes::assign(&controllers, input, decisions);
     for class in &classes {
         let controller = class.controller;
+        for name in [
+            "configmap",
+            "default-ssl-certificate",
+            "ingress-class",
+            "controller-class",
+        ] {
+            ensure!(
+                !controller
+                    .flag(name)
+                    .is_some_and(|value| value.contains("$(")),
+                "{}: --{name} has a variable whose value is not known; write the value",
+                controller.workload.key()
+            );
+        }
         let config_map = config_map(controller, input)?;
         flags::examine(class, decisions);
         let service = address::service(class, input, decisions)?;
@@ -135,7 +149,7 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
             "proxyProtocol": proxy_protocol,
         }));
         found.push(format!(
-            "{}, with the class {} and Ingresses: {}",
+            "{} serves the class {}; its Ingresses: {}",
             controller.workload.key(),
             class.name,
             class.ingresses.len()

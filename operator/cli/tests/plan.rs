@@ -346,6 +346,20 @@ fn another_class_of_an_ingress_can_have_other_clients() {
     };
     let (code, text) = plan(&[&ingress("internal")], &[&ingress("external")], &[]);
     assert!(code == 3 && text.contains("its own address"), "{text}");
+
+    let config = |name: &str, data: &str| {
+        format!(
+            "{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}-ingress-nginx-controller}}, data: {{{data}}}}}"
+        )
+    };
+    let (app, first) = (ingress("internal"), config("a", ""));
+    let restricted = config("b", "whitelist-source-range: 10.0.0.0/8");
+    let (code, text) = plan(
+        &[&app, &first, &restricted],
+        &[&app, &first, &config("b", "")],
+        &[],
+    );
+    assert!(code == 3 && text.contains("several controllers"), "{text}");
 }
 
 #[test]

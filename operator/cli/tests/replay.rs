@@ -355,3 +355,56 @@ fn compare_probes_expressions_and_tells_backends_apart() {
         );
     }
 }
+
+#[test]
+fn a_finished_challenge_of_cert_manager_is_no_difference() {
+    let log = [
+        line(
+            "192.0.2.1",
+            "GET /.well-known/acme-challenge/a HTTP/1.1",
+            "200 shop-cm-acme-http-solver-x7k2p-8089 10.1.0.3:8089",
+        ),
+        line("192.0.2.1", "GET / HTTP/1.1", "200 shop-web-80 10.1.0.2:80"),
+    ];
+    let (code, summary) = replay(&shop(), log.concat(), &[]);
+    assert_eq!((code, &*verdicts(&summary)), (Some(0), "challenge"));
+}
+
+#[test]
+fn a_rewrite_of_the_server_applies_only_if_it_cannot_select_another_location() {
+    const SNIPPET: &str = "rewrite ^/.well-known/webfinger /index.php/finger last;
+        rewrite ^/meta /public.php?service=meta;
+        location = /robots.txt { allow all; access_log off; }
+        location ~ ^/(?:config|data)/ { deny all; }";
+    let format = r#"--log-format=$scheme://$host "$request" $status $uri [$proxy_upstream_name] $upstream_addr"#;
+    let log = [
+        r#"http://shop.test "GET /.well-known/webfinger?a HTTP/1.1" 200 /index.php/finger [shop-web-80] 10.1.0.2:80"#,
+        r#"http://shop.test "GET /meta HTTP/1.1" 200 /public.php [shop-web-80] 10.1.0.2:80"#,
+        r#"http://shop.test "GET /other HTTP/1.1" 200 /other [shop-web-80] 10.1.0.2:80"#,
+        r#"http://shop.test "GET /robots.txt HTTP/1.1" 404 /robots.txt [] -"#,
+        r#"http://shop.test "GET /data/a HTTP/1.1" 403 /data/a [] -"#,
+    ];
+    let verdict = |snippet: &str, paths: &[&str]| {
+        let manifests = ingress(
+            "web",
+            "shop.test",
+            paths,
+            &json!({"server-snippet": snippet}),
+        );
+        verdicts(&replay(&manifests, log.join("\n"), &[format]).1)
+    };
+    assert_eq!(verdict(SNIPPET, &["/ web"]), "equal");
+    for refused in [
+        verdict(SNIPPET, &["/ web", "/index.php admin"]),
+        verdict(
+            &SNIPPET.replace("/public.php", "/data/public.php"),
+            &["/ web"],
+        ),
+        verdict(
+            &format!("{SNIPPET} rewrite ^/public /other last;"),
+            &["/ web"],
+        ),
+    ] {
+        assert_eq!(refused, "closed status");
+    }
+}

@@ -100,6 +100,7 @@ fn two_controllers() -> Folder {
                 "service.beta.kubernetes.io/azure-load-balancer-internal": true,
                 "service.beta.kubernetes.io/azure-load-balancer-ipv4": "10.0.0.9",
                 "external-dns.alpha.kubernetes.io/hostname": "internal.test",
+                "service.kubernetes.io/ibm-load-balancer-cloud-provider-ip-type": "private",
             },
         },
     }});
@@ -143,7 +144,10 @@ fn each_controller_becomes_a_class_with_its_own_address() {
                 "proxyProtocol": {"mode": "Required", "trustedCIDRs": ["10.1.0.0/16"]},
                 "service": {
                     "type": "LoadBalancer", "externalTrafficPolicy": "Local", "loadBalancerSourceRanges": ["10.0.0.0/8"],
-                    "annotations": {"service.beta.kubernetes.io/azure-load-balancer-internal": "true"},
+                    "annotations": {
+                        "service.beta.kubernetes.io/azure-load-balancer-internal": "true",
+                        "service.kubernetes.io/ibm-load-balancer-cloud-provider-ip-type": "private",
+                    },
                 },
             },
             {
@@ -298,7 +302,41 @@ fn missing_input_stops_the_survey() {
     encrypted["spec"]["valuesFrom"] =
         json!([{"kind": "Secret", "name": "hidden", "optional": true}]);
     let helmfile = json!({"releases": [{"chart": "ingress-nginx/ingress-nginx", "values": [{}]}]});
-    let cases: [(&[Value], &str); 6] = [
+    let with = |values: Value| [release("nginx", &values)];
+    let mut wrapper = release("nginx", &json!({}));
+    wrapper["spec"]["chart"]["spec"]["chart"] = json!("./charts/ingress-nginx");
+    let mut elsewhere = release("nginx", &json!({}));
+    elsewhere["spec"]["valuesFrom"] = json!([{"kind": "ConfigMap", "name": "values"}]);
+    let other = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "grafana", "name": "values"}, "data": {"values.yaml": "{}"}});
+    let patching = json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization", "metadata": {"name": "edge"},
+        "spec": {"path": "./edge", "patches": [{"patch": "kind: HelmRelease\nspec: {values: {}}"}]},
+    });
+    let cases: [(&[Value], &str); 13] = [
+        (
+            &with(json!({"controller": {"service": {"external": {"enabled": "${PUBLIC}"}}}})),
+            "neither true nor false",
+        ),
+        (
+            &with(json!({"controller": {"config": "${CONFIG}"}})),
+            "controller.config is not a map",
+        ),
+        (
+            &with(
+                json!({"controller": {"service": {"annotations": {"internal": "{{ .Values.private }}"}}}}),
+            ),
+            "is a template",
+        ),
+        (
+            &with(json!({"ingress-nginx": with_allowlist()})),
+            "depends on it",
+        ),
+        (&[wrapper], "folder of a repository"),
+        (&[elsewhere, other], "ConfigMap values"),
+        (
+            &[release("nginx", &json!({})), patching],
+            "changes the manifests",
+        ),
         (&[], "no Deployment, DaemonSet or Helm values"),
         (&[workload.clone(), service], "uses ConfigMap edge/nginx"),
         (&[workload, map], "lacks the Service"),
@@ -321,7 +359,14 @@ fn missing_input_stops_the_survey() {
             "{expected}: {}",
             output.stderr
         );
-        if ["Secret hidden", "does not read"].contains(&expected) {
+        if [
+            "Secret hidden",
+            "does not read",
+            "changes the manifests",
+            "depends on it",
+        ]
+        .contains(&expected)
+        {
             let converted = folder.run("migrate repo");
             assert_eq!((converted.code, &*converted.stdout), (1, ""), "{expected}");
             assert_eq!(folder.run("migrate repo --no-config-map").code, 0);
@@ -346,7 +391,20 @@ fn what_the_values_cannot_keep_is_a_problem() {
         &json!({"configuration-snippet": "access_by_lua_block { }"}),
     );
     let plain = || release("nginx", &json!({}));
-    let cases: [(&[Value], &str); 7] = [
+    let mut annotated = ingress("old", "nginx", &json!({}));
+    (
+        annotated["spec"]["ingressClassName"],
+        annotated["metadata"]["annotations"],
+    ) = (
+        Value::Null,
+        json!({"kubernetes.io/ingress.class": "private"}),
+    );
+    let with_alias = json!({"controller": {"ingressClassResource": {"aliases": ["private"]}}});
+    let cases: [(&[Value], &str); 8] = [
+        (
+            &[release("nginx", &with_alias), annotated],
+            "ignores Ingress apps/old",
+        ),
         (
             &plain_controller(&["--watch-namespace=apps"]),
             "other namespaces",
@@ -447,11 +505,40 @@ fn a_switch_has_the_spelling_of_the_chart_and_its_released_one() {
         ("--set exact=true", "write ingress.NAME=VALUE"),
         ("--settings repo/shop.yaml", "with the field `ingress`"),
         ("--set ingress.configMap=a/b", "ConfigMap a/b"),
+        (
+            "--set ingress.adopt={nginx}",
+            "ConfigMap ingress-nginx/ingress-nginx-controller",
+        ),
     ] {
         let output = folder.run(&format!("check repo {flags}"));
         assert!(
             output.code == 1 && (output.stdout + &output.stderr).contains(expected),
             "{flags}"
+        );
+    }
+}
+
+#[test]
+fn a_release_that_kustomize_can_patch_must_be_rendered() {
+    let patch = json!({"target": {"kind": "HelmRelease"}, "patch": "[{op: add, path: /spec/values/controller, value: {}}]"});
+    let folder = Folder::new(&[
+        ("base/release.yaml", &[release("nginx", &json!({}))]),
+        (
+            "base/kustomization.yaml",
+            &[json!({"resources": ["release.yaml"]})],
+        ),
+        (
+            "production/kustomization.yaml",
+            &[json!({"resources": ["../base"], "patches": [patch]})],
+        ),
+        ("shop.yaml", &shop()),
+    ]);
+    for command in ["survey repo", "migrate repo"] {
+        let output = folder.run(command);
+        assert!(
+            output.stdout.is_empty() && output.stderr.contains("render"),
+            "{command}: {}",
+            output.stderr
         );
     }
 }

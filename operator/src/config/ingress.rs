@@ -89,7 +89,7 @@ pub(crate) struct IngressFlags {
 
 impl IngressFlags {
     pub(crate) fn is_enabled(&self) -> bool {
-        self.ingress || self.given().chooses_classes()
+        self.ingress || self.as_given().chooses_classes()
     }
 
     /// `None` if no Ingress is served. The operator of `shardway up` serves all, unless the user has chosen classes.
@@ -97,17 +97,17 @@ impl IngressFlags {
         let is_enabled = self.is_enabled();
         (is_enabled || is_of_up).then(|| Settings {
             is_local: !is_enabled,
-            ..self.given()
+            ..self.as_given()
         })
     }
 
     /// The IngressClasses with their own addresses.
     pub(crate) fn separate_classes(&self) -> Vec<String> {
-        let classes = self.given().classes.into_iter();
+        let classes = self.as_given().classes.into_iter();
         classes.map(|class| class.name).collect()
     }
 
-    pub(crate) fn given(&self) -> Settings {
+    pub(crate) fn as_given(&self) -> Settings {
         let mut settings = Settings {
             gateway_class: self.ingress_gateway_class.clone(),
             adopted_classes: self.ingress_adopt.clone(),

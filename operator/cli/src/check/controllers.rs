@@ -67,10 +67,7 @@ pub(super) fn warnings(
     let (served, unserved): (Vec<_>, Vec<_>) = first_of_class
         .iter()
         .partition(|(_, key)| loaded.ingresses.serves_class_of(&loaded.index, key));
-    for (class, key) in unserved
-        .into_iter()
-        .filter(|(class, _)| !settings.is_local && is_adoptable(**class, documents))
-    {
+    for (class, key) in unserved.into_iter().filter(|_| !settings.is_local) {
         let class = class.map_or("no class".into(), |name| format!("the class {name}"));
         warn(
             key,

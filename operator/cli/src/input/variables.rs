@@ -121,6 +121,11 @@ impl StandIns {
         }
     }
 
+    /// Replaces each variable by a name.
+    pub(crate) fn fill_names(&mut self, value: &mut Value) {
+        self.fill(value, Shape::Name);
+    }
+
     /// The text depends only on the variable, so both sides get the same.
     fn add(&mut self, variable: String, shape: Shape) -> String {
         let digest = blake3::hash(variable.as_bytes());

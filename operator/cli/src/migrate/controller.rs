@@ -48,7 +48,12 @@ impl Choice {
                 ignores_passthrough: own.ignores_passthrough,
                 is_exact: own.is_exact,
                 // Only `up` and `check` read the variable for the firewall.
-                firewall: own.firewall.filter(|_| values.ingress.is_some()),
+                firewall: own.firewall.filter(|_| {
+                    values
+                        .ingress
+                        .as_ref()
+                        .is_some_and(|all| !all["firewall"].is_null())
+                }),
                 ..Options::default()
             },
         }
@@ -139,9 +144,11 @@ impl Choice {
                 )
             })
             .collect();
-        let has_others = documents
-            .iter()
-            .any(|own| is_ingress(own) && !self.has(own));
+        // The input can lack the other classes, as with -n.
+        let has_others = self.classes != ["nginx"]
+            || documents
+                .iter()
+                .any(|own| is_ingress(own) && !self.has(own));
         if has_others && gateway_class == api::ingress::GATEWAY_CLASS {
             notes.push(format!(
                 "all Gateways of {gateway_class} have one address; if the class {} has other clients than the remaining ones, {FIX}",

@@ -33,13 +33,7 @@ impl Input {
         choice: &Choice,
         namespace: Option<&str>,
     ) -> anyhow::Result<Self> {
-        // The ConfigMap in the input would be that of another class.
-        let has_none = choice.needs_no_config_map && choice.options.separate_class.is_some();
-        let config_map = if has_none {
-            None
-        } else {
-            find_config_map(&documents, choice.config_map.as_ref())?.cloned()
-        };
+        let config_map = find_config_map(&documents, choice)?.cloned();
         let class = choice.classes.join(" or ");
         let mut notes = vec![match &config_map {
             Some(map) => format!("the defaults are from {}", map.key()),
@@ -104,8 +98,13 @@ pub(super) fn unique_keys<'a>(
 
 fn find_config_map<'a>(
     documents: &'a [Document],
-    wanted: Option<&NamespacedName>,
+    choice: &Choice,
 ) -> anyhow::Result<Option<&'a Document>> {
+    // A ConfigMap in the input would be that of another class.
+    if choice.needs_no_config_map && choice.options.separate_class.is_some() {
+        return Ok(None);
+    }
+    let wanted = choice.config_map.as_ref();
     let maps = documents
         .iter()
         .filter(|one| one.group.is_empty() && one.kind == "ConfigMap");
@@ -169,8 +168,9 @@ pub(super) fn from_files(
 pub(super) async fn from_cluster(
     cluster: &Cluster,
     namespace: Option<&str>,
-    config_map: Option<&NamespacedName>,
+    choice: &Choice,
 ) -> anyhow::Result<Vec<Document>> {
+    let config_map = choice.config_map.as_ref();
     let scope = namespace.map_or_else(String::new, |name| format!("/namespaces/{name}"));
     let group = "networking.k8s.io";
     let ingresses = format!("/apis/{group}/v1{scope}/ingresses?");
@@ -199,7 +199,7 @@ pub(super) async fn from_cluster(
     let mut named =
         Vec::from_iter(ingresses.flat_map(|one| config_maps_of(&one.namespace, &one.object)));
     named.extend(
-        find_config_map(&documents, config_map)?
+        find_config_map(&documents, choice)?
             .into_iter()
             .flat_map(header_maps),
     );

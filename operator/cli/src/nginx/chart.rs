@@ -21,6 +21,29 @@ const SERVICE_FIELDS: [&str; 10] = [
     "externalTrafficPolicy", "sessionAffinity", "trafficDistribution", "ipFamilyPolicy", "ipFamilies",
 ];
 
+/// The switches that are read, and the maps around them.
+#[rustfmt::skip] // a list
+const SWITCHES: [&str; 14] = [
+    "/defaultBackend/enabled", "/controller/allowSnippetAnnotations", "/controller/hostNetwork", "/controller/hostPort/enabled",
+    "/controller/scope/enabled", "/controller/ingressClassByName", "/controller/watchIngressWithoutClass",
+    "/controller/ingressClassResource/enabled", "/controller/ingressClassResource/default", "/controller/service/enabled",
+    "/controller/service/external/enabled", "/controller/service/internal/enabled", "/controller/service/enableHttp",
+    "/controller/service/enableHttps",
+];
+#[rustfmt::skip] // a list
+const MAPS: [&str; 13] = [
+    "/controller", "/controller/config", "/controller/extraArgs", "/controller/addHeaders", "/controller/proxySetHeaders",
+    "/controller/scope", "/controller/ingressClassResource", "/controller/service", "/controller/service/annotations",
+    "/controller/service/labels", "/controller/service/external", "/controller/service/internal",
+    "/controller/service/internal/annotations",
+];
+/// The chart runs these as templates.
+const TEMPLATES: [&str; 3] = [
+    "/controller/config",
+    "/controller/service/annotations",
+    "/controller/service/internal/annotations",
+];
+
 struct Chart<'a> {
     values: &'a Value,
     /// `controller` of the values.
@@ -39,8 +62,9 @@ impl Release {
     pub(crate) fn documents(&self) -> Result<Vec<Document>, String> {
         let unknown = |cause: &str| format!("{} installs ingress-nginx, but {cause}", self.origin);
         let values = self.values.as_ref().map_err(|cause| unknown(cause))?;
-        let chart = Chart::new(self, values);
-        let mut documents = chart.config_maps().map_err(|cause| unknown(&cause))?;
+        let values = checked(values).map_err(|cause| unknown(&cause))?;
+        let chart = Chart::new(self, &values);
+        let mut documents = chart.config_maps();
         documents.push(chart.deployment());
         documents.extend(chart.services());
         documents.extend(chart.classes());
@@ -58,12 +82,19 @@ impl<'a> Chart<'a> {
             format!("{instance}-{name}")
         };
         let namespace = release.namespace.as_deref().unwrap_or(CHART);
+        let mut labels = texts(&values["commonLabels"]);
+        labels.extend(texts(&json!({
+            CONTROLLER_LABEL.0: name,
+            INSTANCE_LABEL: instance,
+            "app.kubernetes.io/component": "controller",
+            "app.kubernetes.io/part-of": name,
+        })));
         Self {
             values,
             controller: &values["controller"],
             namespace: text_or(&values["namespaceOverride"], namespace).to_owned(),
             prefix: truncated(text_or(&values["fullnameOverride"], &full_name)),
-            labels: json!({CONTROLLER_LABEL.0: name, INSTANCE_LABEL: instance}),
+            labels: labels.into(),
         }
     }
 
@@ -82,7 +113,7 @@ impl<'a> Chart<'a> {
         document(&ObjectKey::new(group, kind, namespace, name), "v1", fields)
     }
 
-    fn config_maps(&self) -> Result<Vec<Document>, String> {
+    fn config_maps(&self) -> Vec<Document> {
         let (mut all, mut data) = (Vec::new(), Map::new());
         if self.controller["allowSnippetAnnotations"] == true {
             data.insert("allow-snippet-annotations".into(), "true".into());
@@ -99,13 +130,10 @@ impl<'a> Chart<'a> {
             }
         }
         data.extend(texts(&self.controller["config"]));
-        if let Some((key, _)) = data.iter().find(|(_, value)| plain(value).contains("{{")) {
-            return Err(format!("controller.config.{key} is a template"));
-        }
         let annotations = texts(&self.controller["configAnnotations"]);
         let fields = json!({"metadata": {"annotations": annotations}, "data": data});
         all.push(self.object("", "ConfigMap", &self.name(), fields));
-        Ok(all)
+        all
     }
 
     fn deployment(&self) -> Document {
@@ -115,16 +143,22 @@ impl<'a> Chart<'a> {
             mounts.push(json!({"mountPath": "/etc/nginx/template"}));
         }
         let ports = (controller["hostPort"]["enabled"] == true).then(|| json!([{"hostPort": 80}]));
-        let own = json!({"args": self.arguments(), "volumeMounts": mounts, "ports": ports});
+        let own = json!({"args": self.arguments(), "env": controller["extraEnvs"], "volumeMounts": mounts, "ports": ports});
         let containers: Vec<_> = [&own]
             .into_iter()
             .chain(list(&controller["extraContainers"]))
             .collect();
         let pod = json!({"hostNetwork": controller["hostNetwork"], "containers": containers});
-        let template = json!({"metadata": {"labels": self.labels}, "spec": pod});
+        let mut labels = texts(&self.labels);
+        labels.extend(
+            texts(&controller["labels"])
+                .into_iter()
+                .chain(texts(&controller["podLabels"])),
+        );
+        let template = json!({"metadata": {"labels": labels}, "spec": pod});
         self.object(
             "apps",
-            "Deployment",
+            text_or(&controller["kind"], "Deployment"),
             &self.name(),
             json!({"spec": {"template": template}}),
         )
@@ -153,6 +187,12 @@ impl<'a> Chart<'a> {
             (
                 "configmap",
                 Some(format!("{config_namespace}/{}", self.name())),
+            ),
+            (
+                "publish-service",
+                controller["publishService"]["pathOverride"]
+                    .as_str()
+                    .map(str::to_owned),
             ),
             ("tcp-services-configmap", if_set("tcp")),
             ("udp-services-configmap", if_set("udp")),
@@ -236,7 +276,15 @@ impl<'a> Chart<'a> {
         let mut service = self.object("", "Service", name, json!({"spec": spec}));
         let metadata = &mut service.object["metadata"];
         metadata["annotations"] = texts(&values["annotations"]).into();
-        for (key, value) in texts(&values["labels"]) {
+        let own = if std::ptr::eq(values, main) {
+            &main["external"]
+        } else {
+            values
+        };
+        for (key, value) in texts(&main["labels"])
+            .into_iter()
+            .chain(texts(&own["labels"]))
+        {
             metadata["labels"][key] = value;
         }
         service
@@ -252,14 +300,52 @@ impl<'a> Chart<'a> {
             .filter(|_| resource["enabled"] != false);
         names
             .map(|name| {
-                let is_default = name == own && resource["default"] == true;
-                let annotations = json!({"ingressclass.kubernetes.io/is-default-class": is_default.to_string()});
+                let mut annotations = texts(&resource["annotations"]);
+                if name == own && resource["default"] == true {
+                    annotations.insert("ingressclass.kubernetes.io/is-default-class".into(), "true".into());
+                }
                 let spec = json!({"controller": text_or(&resource["controllerValue"], DEFAULT_CONTROLLER)});
                 let fields = json!({"metadata": {"annotations": annotations}, "spec": spec});
                 self.object(api::ingress::GROUP, "IngressClass", name, fields)
             })
             .collect()
     }
+}
+
+/// Returns the values with a boolean for each switch.
+///
+/// # Errors
+/// If the meaning of a field is not known, as with a variable in place of a switch.
+fn checked(values: &Value) -> Result<Value, String> {
+    if values.get(CHART).is_some() {
+        return Err(
+            "its values are those of a chart that depends on it, which must be rendered".into(),
+        );
+    }
+    let name = |pointer: &str| pointer[1..].replace('/', ".");
+    let mut values = values.clone();
+    for pointer in SWITCHES {
+        match values.pointer_mut(pointer) {
+            None | Some(Value::Bool(_)) => {}
+            Some(switch @ Value::Null) => *switch = false.into(),
+            Some(_) => return Err(format!("{} is neither true nor false", name(pointer))),
+        }
+    }
+    let is_other = |pointer: &&str| {
+        values
+            .pointer(pointer)
+            .is_some_and(|map| !map.is_object() && !map.is_null())
+    };
+    if let Some(pointer) = MAPS.into_iter().find(is_other) {
+        return Err(format!("{} is not a map", name(pointer)));
+    }
+    for pointer in TEMPLATES {
+        let all = texts(values.pointer(pointer).unwrap_or(&Value::Null));
+        if let Some((key, _)) = all.iter().find(|(_, value)| plain(value).contains("{{")) {
+            return Err(format!("{}.{key} is a template", name(pointer)));
+        }
+    }
+    Ok(values)
 }
 
 fn text_or<'v>(value: &'v Value, default: &'v str) -> &'v str {

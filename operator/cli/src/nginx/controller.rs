@@ -50,8 +50,10 @@ impl<'a> Controller<'a> {
                 let next = words.next_if(|next| !next.starts_with('-'));
                 (flag, next.unwrap_or("true"))
             });
-            let value = value.replace("$(POD_NAMESPACE)", &workload.namespace);
-            flags.insert(name.to_owned(), value);
+            flags.insert(
+                name.to_owned(),
+                expanded(value, container, &workload.namespace),
+            );
         }
         Some(Self {
             workload,
@@ -173,6 +175,21 @@ pub(crate) fn is_of_tool(name: &str) -> bool {
     ];
     let project = name.split_once('/').map_or("", |(project, _)| project);
     PROJECTS.iter().any(|tool| project.ends_with(tool))
+}
+
+/// Replaces each `$(NAME)` whose value is known, as the kubelet does.
+fn expanded(text: &str, container: &Value, namespace: &str) -> String {
+    let mut text = text.replace("$(POD_NAMESPACE)", namespace);
+    for variable in list(&container["env"]) {
+        let is_namespace = variable["valueFrom"]["fieldRef"]["fieldPath"] == "metadata.namespace";
+        if let Some(value) = variable["value"]
+            .as_str()
+            .or(is_namespace.then_some(namespace))
+        {
+            text = text.replace(&format!("$({})", plain(&variable["name"])), value);
+        }
+    }
+    text
 }
 
 fn words(container: &Value) -> impl Iterator<Item = &str> {

@@ -7,7 +7,7 @@ use std::path::{Component, Path};
 use serde_json::{Value, json};
 
 use super::Source;
-use crate::helm_values::{merge, parameter, set};
+use crate::helm_values::{parameter, set};
 use crate::input::parse_settings;
 use crate::objects::{list, plain};
 
@@ -22,11 +22,23 @@ const TYPICAL_FIELDS: [&str; 6] = [
     "ingressClassByName",
 ];
 
+/// The fields of a Kustomization that change other objects.
+const PATCHES: [&str; 4] = [
+    "patches",
+    "patchesStrategicMerge",
+    "patchesJson6902",
+    "replacements",
+];
+const IN_REPOSITORY: &str =
+    "its chart is a folder of a repository, which can have other defaults and must be rendered";
+
 /// One installation of the chart.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Release {
     /// The object or the file that describes it.
     pub(crate) origin: String,
+    /// The path of the file with its deployer. `None` for a file of values, and for Kustomize.
+    pub(crate) deployed_in: Option<String>,
     /// `None` if the input does not tell.
     pub(crate) name: Option<String>,
     /// Likewise.
@@ -61,6 +73,7 @@ pub(crate) fn releases(sources: &[Source<'_>]) -> Vec<Release> {
     if of_files.is_empty() {
         found.extend(unknown.into_iter().map(|source| Release {
             origin: source.path.to_owned(),
+            deployed_in: None,
             name: None,
             namespace: None,
             values: Err("its values have a form that this program does not read".into()),
@@ -80,6 +93,7 @@ impl<'a> Finder<'a> {
         let own_name = string(&object["metadata"]["name"]);
         let release = |name: Option<String>, namespace: Option<String>, values| Release {
             origin: format!("{} in {}", title(object), source.path),
+            deployed_in: own_name.is_some().then(|| source.path.to_owned()),
             name: name.or_else(|| own_name.clone()),
             namespace,
             values,
@@ -101,22 +115,28 @@ impl<'a> Finder<'a> {
             }
             ("argoproj.io", Some("Application")) => {
                 let all = list(&spec["sources"]).chain(spec.get("source"));
-                let own = all.filter(|own| is_chart(&own["chart"]) || is_upstream(own));
+                let is_wrapper = |own: &Value| {
+                    !own["helm"].is_null() && (is_repository(own) || is_chart(&own["path"]))
+                };
+                let own = all
+                    .filter(|own| is_chart(&own["chart"]) || is_upstream(own) || is_wrapper(own));
                 own.map(|own| {
                     let (helm, namespace) = (&own["helm"], &spec["destination"]["namespace"]);
-                    release(
-                        string(&helm["releaseName"]),
-                        string(namespace),
-                        self.of_argo(helm),
-                    )
+                    let is_known = is_chart(&own["chart"]) || is_upstream(own);
+                    let values = if is_known {
+                        self.of_argo(helm)
+                    } else {
+                        Err(IN_REPOSITORY.into())
+                    };
+                    release(string(&helm["releaseName"]), string(namespace), values)
                 })
                 .collect()
             }
             ("helm.cattle.io", Some("HelmChart")) if is_chart(&spec["chart"]) => {
-                vec![release(None, namespace, of_k3s(spec))]
+                vec![release(None, namespace, self.of_k3s(object))]
             }
             // Its chart has other defaults.
-            ("helm.cattle.io", _) if is_chart(&object["metadata"]["name"]) => {
+            ("helm.cattle.io", _) if own_name.as_deref() == Some("rke2-ingress-nginx") => {
                 let values = Err("it changes a chart of the distribution".into());
                 vec![release(None, namespace, values)]
             }
@@ -152,6 +172,17 @@ impl<'a> Finder<'a> {
     /// Source: fluxcd/pkg, `chartutil/values.go`.
     fn of_flux(&self, release: Source<'a>) -> Result<Value, String> {
         let (mut values, spec) = (json!({}), &release.object["spec"]);
+        let chart = &spec["chart"]["spec"];
+        if chart["sourceRef"]["kind"] == "GitRepository"
+            || chart["chart"]
+                .as_str()
+                .is_some_and(|name| name.contains('/'))
+        {
+            return Err(IN_REPOSITORY.into());
+        }
+        if !chart["valuesFiles"].is_null() || !chart["valuesFile"].is_null() {
+            return Err("its valuesFiles are not read".into());
+        }
         let mut parameters = Vec::new();
         for reference in list(&spec["valuesFrom"]) {
             let content = self.referenced(release, reference);
@@ -180,7 +211,11 @@ impl<'a> Finder<'a> {
         }
         let (kind, name) = (&reference["kind"], &reference["name"]);
         let key = reference["valuesKey"].as_str().unwrap_or("values.yaml");
-        let plain_text = self.objects(kind, name).filter(|own| own["sops"].is_null());
+        let namespace = &release.object["metadata"]["namespace"];
+        let plain_text = self.objects(kind, name).filter(|own| {
+            let other = &own["metadata"]["namespace"];
+            own["sops"].is_null() && (other == namespace || other.is_null() || namespace.is_null())
+        });
         let field = if *kind == "Secret" {
             "stringData"
         } else {
@@ -256,12 +291,43 @@ impl<'a> Finder<'a> {
         let mut values = json!({});
         let file =
             |name: &Value| self.file(&Path::new(kustomization.path).with_file_name(plain(name)));
+        if chart
+            .get("valuesMerge")
+            .is_some_and(|mode| mode != "override")
+        {
+            return Err("its valuesMerge is not read".into());
+        }
+        if PATCHES
+            .iter()
+            .any(|field| !kustomization.object[field].is_null())
+        {
+            return Err("the Kustomization patches its objects; pass the output of `kustomize build --enable-helm`".into());
+        }
         if let Some(name) = chart.get("valuesFile") {
             add(&mut values, &file(name)?)?;
         }
         add(&mut values, &chart["valuesInline"])?;
         for name in list(&chart["additionalValuesFiles"]) {
             add(&mut values, &file(name)?)?;
+        }
+        Ok(values)
+    }
+
+    fn of_k3s(&self, chart: &Value) -> Result<Value, String> {
+        let (mut values, spec, kind) = (json!({}), &chart["spec"], json!("HelmChartConfig"));
+        let configs = self.objects(&kind, &chart["metadata"]["name"]);
+        for own in [spec]
+            .into_iter()
+            .chain(configs.map(|config| &config["spec"]))
+        {
+            if !own["valuesSecrets"].is_null() {
+                return Err("its valuesSecrets are not read".into());
+            }
+            add(&mut values, &own["valuesContent"])?;
+            add(&mut values, &own["values"])?;
+        }
+        for (path, value) in spec["set"].as_object().into_iter().flatten() {
+            set(&mut values, path, parameter(&plain(value)))?;
         }
         Ok(values)
     }
@@ -298,18 +364,6 @@ impl<'a> Finder<'a> {
     }
 }
 
-fn of_k3s(spec: &Value) -> Result<Value, String> {
-    let mut values = json!({});
-    if !spec["valuesSecrets"].is_null() {
-        return Err("its valuesSecrets are not read".into());
-    }
-    add(&mut values, &spec["valuesContent"])?;
-    for (path, value) in spec["set"].as_object().into_iter().flatten() {
-        set(&mut values, path, parameter(&plain(value)))?;
-    }
-    Ok(values)
-}
-
 /// A file that nothing names: the values of the chart, or those of a chart that depends on it.
 fn of_values_file(source: &Source<'_>) -> Option<Release> {
     let object = Some(source.object).filter(|object| object["kind"].is_null())?;
@@ -324,6 +378,7 @@ fn of_values_file(source: &Source<'_>) -> Option<Release> {
         .filter(|own| own["controller"].is_object()))?;
     Some(Release {
         origin: source.path.to_owned(),
+        deployed_in: None,
         name: None,
         namespace: None,
         values: Ok(values.clone()),
@@ -334,10 +389,47 @@ fn of_values_file(source: &Source<'_>) -> Option<Release> {
 fn add(values: &mut Value, more: &Value) -> Result<(), String> {
     match more.as_str().map_or_else(|| more.clone(), parse_settings) {
         Value::Null => {}
-        more @ Value::Object(_) => merge(values, &more),
+        more @ Value::Object(_) => overlay(values, more),
         _ => return Err("a part of its values is not a map in YAML".into()),
     }
     Ok(())
+}
+
+/// Unlike a merge patch, it keeps each null, because that removes a default of the chart.
+fn overlay(values: &mut Value, more: Value) {
+    match (values.as_object_mut(), more) {
+        (Some(fields), Value::Object(more)) => {
+            for (name, value) in more {
+                overlay(fields.entry(name).or_insert(Value::Null), value);
+            }
+        }
+        (_, more) => *values = more,
+    }
+}
+
+/// Whether a Kustomization, or a second manifest, can change the deployer of a release.
+pub(super) fn may_be_patched(release: &Release, sources: &[Source<'_>]) -> bool {
+    let Some((title_of_release, _)) = release
+        .origin
+        .split_once(" in ")
+        .filter(|_| release.deployed_in.is_some())
+    else {
+        return false;
+    };
+    let kind = title_of_release.split(' ').next().unwrap_or_default();
+    let has_patch = |object: &Value| {
+        let patches = PATCHES.iter().map(|field| object[field].to_string());
+        patches
+            .into_iter()
+            .any(|text| text.contains(kind) && text.contains("values"))
+    };
+    let namesakes = sources
+        .iter()
+        .filter(|source| title(source.object) == title_of_release);
+    namesakes.count() > 1
+        || sources
+            .iter()
+            .any(|source| has_patch(source.object) || has_patch(&source.object["spec"]))
 }
 
 fn has_typical_field(values: &Value) -> bool {
@@ -357,10 +449,16 @@ fn is_chart(name: &Value) -> bool {
     name.as_str().is_some_and(|name| name.ends_with(CHART))
 }
 
-/// Whether a source of Argo CD is the chart in a registry or in the repository of ingress-nginx.
-fn is_upstream(source: &Value) -> bool {
+/// Whether a source of Argo CD is a repository or an artifact with the name of the chart.
+fn is_repository(source: &Value) -> bool {
     let url = source["repoURL"].as_str().unwrap_or_default();
     source["chart"].is_null() && url.trim_end_matches(".git").ends_with(CHART)
+}
+
+/// Whether it is the chart in a registry, or in the repository of ingress-nginx.
+fn is_upstream(source: &Value) -> bool {
+    let url = source["repoURL"].as_str().unwrap_or_default();
+    is_repository(source) && (url.starts_with("oci://") || url.contains("kubernetes/ingress-nginx"))
 }
 
 /// Whether a field `chart` at any depth names the chart.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use api::{Kind, ObjectKey};
 use api_admin::Scope;
 use api_admin::plan::NotCompared;
+use operator_ingress::{CONTROLLER_LABEL, is_config_of_controller, is_ingress};
 use operator_objects::spec::{Ingress, Reference};
 use serde_json::Value;
 
@@ -95,6 +96,8 @@ impl Sides<'_> {
                 "an annotation decides whether it is applied"
             } else if self.has_other_class(key) {
                 "each IngressClass can have its own address, with other clients"
+            } else if self.is_one_of_several_configs(key) {
+                "the input has the ConfigMaps of several controllers, and the plan applies only one"
             } else if stays && self.has_other_annotations(key, ignore) {
                 "another controller can read its annotations"
             } else if stays
@@ -164,9 +167,34 @@ impl Sides<'_> {
             || parents.any(|parent| parent_key(parent, &key.namespace).is_none())
     }
 
+    /// Whether an Ingress changes its class, or shares a host with one of another class. The plan has
+    /// one address for all.
     fn has_other_class(&self, key: &ObjectKey) -> bool {
+        if Kind::of(key) != Some(Kind::Ingress) {
+            return false;
+        }
+
+        let own: BTreeSet<_> = self.versions(key).flat_map(hosts).collect();
+        let all = self.loaded.iter().flat_map(|side| side.documents.values());
+        let near = all.filter(|other| {
+            is_ingress(other) && hosts(&other.object).any(|host| own.contains(&host))
+        });
+        let named = near.filter_map(|other| Ingress::class_of(&other.object));
         let classes: BTreeSet<_> = self.versions(key).map(Ingress::class_of).collect();
-        Kind::of(key) == Some(Kind::Ingress) && classes.len() > 1
+        classes.len() > 1 || named.collect::<BTreeSet<_>>().len() > 1
+    }
+
+    fn is_one_of_several_configs(&self, key: &ObjectKey) -> bool {
+        if Kind::of(key) != Some(Kind::ConfigMap) {
+            return false;
+        }
+        let all = self.loaded.iter().flat_map(|side| &side.documents);
+        let configs = all.filter(|(other, map)| {
+            let label = map.object["metadata"]["labels"][CONTROLLER_LABEL.0].as_str();
+            other.kind == key.kind && is_config_of_controller(&map.name, label)
+        });
+        let configs: BTreeSet<_> = configs.map(|(other, _)| other).collect();
+        configs.len() > 1 && configs.contains(key)
     }
 
     /// Charts use hooks for the Secrets and ConfigMaps of their jobs, so these do not count.
@@ -290,4 +318,8 @@ fn relates(invalid: &Invalid, key: &ObjectKey, changed: &Value) -> bool {
         || of_changed.contains(&name_of(content))
         || (shares_hosts && !of_invalid.is_disjoint(&of_changed))
         || list(&spec["targetSelectors"]).any(|selector| selector["kind"] == changed["kind"])
+}
+
+fn hosts(ingress: &Value) -> impl Iterator<Item = Option<&str>> {
+    list(&ingress["spec"]["rules"]).map(|rule| rule["host"].as_str())
 }

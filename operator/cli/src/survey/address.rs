@@ -121,7 +121,7 @@ fn settings(service: &Document, class: &str, decisions: &mut Decisions) -> Value
     }
     if !fixed.is_empty() {
         decisions.ask(format!(
-            "{key} keeps its address ({}), so the class {class} gets another one; make sure that it is in the same network, with the annotations of its service",
+            "{key} keeps its address ({}), so the class {class} gets another one, which can be in another network; name a free IP or a pool of the same network in service.annotations of the class",
             fixed.join(", ")
         ));
     }
@@ -130,16 +130,33 @@ fn settings(service: &Document, class: &str, decisions: &mut Decisions) -> Value
 
 fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mut Decisions) {
     let (key, spec) = (service.key(), &service.object["spec"]);
+    let annotations = service.object["metadata"]["annotations"].as_object();
+    let mut names = annotations.into_iter().flat_map(Map::keys);
+    let mut ends_tls = names.any(|name| {
+        !is_of_tool(name)
+            && name
+                .rsplit('/')
+                .next()
+                .is_some_and(|name| name.contains("cert"))
+    });
     let mut schemes = Vec::new();
     for port in list(&spec["ports"]).filter(|port| port["protocol"] != "UDP") {
         let (number, scheme) = (plain(&port["port"]), controller.scheme_of(port));
         match (number.as_str(), scheme) {
             ("80", Some("http")) | ("443", Some("https")) => schemes.extend(scheme),
-            ("443", Some(_)) => decisions.problem(format!(
-                "{key}: the load balancer ends TLS on port 443, but shards expect TLS there; let it pass TLS on, and give each host a certificate"
+            ("443", Some(_)) => {
+                schemes.push("https");
+                ends_tls = true;
+            }
+            _ => decisions.ask(format!(
+                "{key}: port {number} is not moved, because Ingresses have the ports 80 and 443"
             )),
-            _ => decisions.ask(format!("{key}: port {number} is not moved, because Ingresses have the ports 80 and 443")),
         }
+    }
+    if ends_tls {
+        decisions.problem(format!(
+            "{key}: the load balancer ends TLS, but shards expect TLS with the name of the host on port 443; let it pass TLS on, and give each host a certificate"
+        ));
     }
     for missing in ["http", "https"]
         .into_iter()
@@ -154,12 +171,14 @@ fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mu
 
 /// Whether a controller of load balancers writes this annotation itself.
 fn is_status(name: &str) -> bool {
-    name.ends_with("/ip-allocated-from-pool")
-        || name.ends_with("-status")
-        || name.starts_with("service.kubernetes.io/")
-            && !name.contains("loadbalancer")
-            && !name.contains("topology")
-        || name == "kube-vip.io/vipHost"
+    #[rustfmt::skip] // a list
+    const WRITTEN: [&str; 11] = [
+        "metallb.io/ip-allocated-from-pool", "metallb.universe.tf/ip-allocated-from-pool", "kube-vip.io/vipHost",
+        "cloud.google.com/neg-status", "service.kubernetes.io/backend-service", "service.kubernetes.io/firewall-rule",
+        "service.kubernetes.io/firewall-rule-for-hc", "service.kubernetes.io/healthcheck", "service.kubernetes.io/tcp-forwarding-rule",
+        "service.kubernetes.io/udp-forwarding-rule", "networking.gke.io/backend-service",
+    ];
+    WRITTEN.contains(&name)
 }
 
 /// Whether an annotation gives the address or the identity of one load balancer. Two Services with it

@@ -6,6 +6,7 @@ use api::Kind;
 use operator_ingress::{class_name_for, is_ingress};
 use operator_objects::Document;
 use operator_objects::spec::Ingress;
+use serde_json::Value;
 
 use super::Decisions;
 use super::input::Input;
@@ -67,11 +68,27 @@ pub(super) fn assign<'a>(
         };
         if claim > Claim::Annotation || has_annotation || !has_class() {
             owners.entry(owner).or_default().push((claim, name));
+            let serves_field = claim > Claim::Annotation || !has_class();
+            let serves_annotation = controllers[owner].annotation_class() == name;
+            let is_ignored = |own: &&&Document| match (
+                &own.object["spec"]["ingressClassName"],
+                Ingress::class_of(&own.object),
+            ) {
+                (_, None) => false,
+                (Value::Null, Some(_)) => !serves_annotation,
+                (_, Some(_)) => !serves_field,
+            };
+            if let Some(ignored) = ingresses.iter().find(is_ignored) {
+                decisions.problem(format!(
+                    "{} ignores {}, because it reads the class {name} only from {}; Shardway would serve that Ingress, so delete it or change its class",
+                    controllers[owner].workload.key(),
+                    ignored.key(),
+                    if serves_field { "ingressClassName" } else { "the annotation" }
+                ));
+            }
         }
     }
-    let classless = controllers
-        .iter()
-        .position(|own| own.is_on("watch-ingress-without-class"));
+    let classless = taker_of_classless(controllers, input, &owners, decisions);
     let mut classes = Vec::new();
     for (position, controller) in controllers.iter().enumerate() {
         let mut names = owners.remove(&position).unwrap_or_default();
@@ -106,6 +123,51 @@ pub(super) fn assign<'a>(
     classes
 }
 
+/// The position of the controller whose address gets the Ingresses without a class.
+fn taker_of_classless(
+    controllers: &[Controller<'_>],
+    input: &Input,
+    owners: &BTreeMap<usize, Vec<(Claim, &str)>>,
+    decisions: &mut Decisions,
+) -> Option<usize> {
+    let is_classless = |own: &Document| is_ingress(own) && Ingress::class_of(&own.object).is_none();
+    if let Some(default) = default_class(input).filter(|_| input.documents.iter().any(is_classless))
+    {
+        decisions.ask(format!(
+            "the Ingresses without a class are adopted for the default class {default}; if they are older than that class, they have no controller, or another one"
+        ));
+        let mut all = owners.iter();
+        return all.find_map(|(position, names)| {
+            names
+                .iter()
+                .any(|(_, name)| *name == default)
+                .then_some(*position)
+        });
+    }
+    let all = controllers.iter().enumerate();
+    let mut watching = all.filter(|(_, own)| own.is_on("watch-ingress-without-class"));
+    let (position, first) = watching.next()?;
+    if let Some((_, second)) = watching.next() {
+        decisions.ask(format!(
+            "{} serves the Ingresses without a class too, but they get only the address that replaces {}; check withoutClass in the values",
+            second.workload.key(),
+            first.workload.key()
+        ));
+    }
+    Some(position)
+}
+
+/// The class that the API server gives to each new Ingress without one. A cluster has done that already.
+fn default_class(input: &Input) -> Option<&str> {
+    let mut all = input.documents.iter().filter(|_| !input.is_complete);
+    let default = all.find(|class| {
+        let annotations = &class.object["metadata"]["annotations"];
+        Kind::IngressClass.is(&class.group, &class.kind)
+            && annotations["ingressclass.kubernetes.io/is-default-class"] == "true"
+    });
+    default.map(|class| class.name.as_str())
+}
+
 /// For each class, the positions of the controllers that serve it.
 fn claims<'a>(
     controllers: &'a [Controller<'a>],
@@ -133,16 +195,10 @@ fn claims<'a>(
 }
 
 fn ingresses_by_class(input: &Input) -> BTreeMap<Option<&str>, Vec<&Document>> {
-    // The API server gives it to each new Ingress without a class.
-    let default = input.documents.iter().find(|class| {
-        let annotations = &class.object["metadata"]["annotations"];
-        Kind::IngressClass.is(&class.group, &class.kind)
-            && annotations["ingressclass.kubernetes.io/is-default-class"] == "true"
-            && !input.is_complete
-    });
+    let default = default_class(input);
     let mut all = BTreeMap::<_, Vec<_>>::new();
     for ingress in input.documents.iter().filter(|own| is_ingress(own)) {
-        let class = Ingress::class_of(&ingress.object).or(default.map(|class| class.name.as_str()));
+        let class = Ingress::class_of(&ingress.object).or(default);
         all.entry(class).or_default().push(ingress);
     }
     all
@@ -165,9 +221,9 @@ fn report_left_out(
         {
             let class = class.map_or("no class".into(), |name| format!("the class {name}"));
             decisions.ask(format!(
-                "no ingress-nginx of the input serves the Ingresses with {class}, so they are left out: {}, such as {}",
-                ingresses.len(),
-                first.key()
+                "no ingress-nginx of the input serves the Ingresses with {class}, so they are left out; there are {}, such as {}",
+ ingresses.len(),
+ first.key()
             ));
         }
     }

@@ -15,7 +15,7 @@ use crate::foreign::list_policies;
 use crate::input::variables::StandIns;
 use crate::input::{File, Invalid, Repository, Role, load};
 use crate::nginx::{Controller, Source, add_config_maps, releases};
-use crate::objects::plain;
+use crate::objects::{list, plain};
 
 #[derive(Default)]
 pub(super) struct Input {
@@ -90,13 +90,31 @@ impl Input {
     ) -> anyhow::Result<Self> {
         let (_, read) = repository.read(&[], paths)?;
         if let Some((name, error)) = read.failures.first_key_value() {
-            bail!("{name} cannot be rendered, and may have Ingresses or a controller: {error}");
+            bail!(
+                "{name} cannot be rendered, and may have Ingresses or a controller; pass its --values, or only the other folders: {error}"
+            );
         }
         let files: Vec<&File> = read.files().collect();
         if let Some(file) = files.iter().find(|file| needs_rendering(file)) {
             bail!(
                 "Kustomize or Helm decides what becomes of {}; pass --render",
                 file.shown
+            );
+        }
+        let mut deployers = files.iter().flat_map(|file| file.objects());
+        if let Some(deployer) = deployers.find(|own| !repository.renders() && changes_folder(own)) {
+            bail!(
+                "{} changes the manifests of its folder; pass --render",
+                deployer.key()
+            );
+        }
+        if let Some((folder, _)) = read
+            .omitted
+            .iter()
+            .find(|(_, settings)| settings.contains("ingress-nginx"))
+        {
+            bail!(
+                "{folder} is rendered without the chart of ingress-nginx; pass --charts or --pull-from, or survey the cluster"
             );
         }
         let mut input = Self::default();
@@ -142,9 +160,15 @@ impl Input {
             .flat_map(|file| Source::all_in(&file.shown, &file.documents));
         let written: Vec<ObjectKey> = self.documents.iter().map(Document::key).collect();
         for release in releases(&sources.collect::<Vec<_>>()) {
-            let made = release
-                .documents()
-                .map_err(|error| anyhow!("{error}; add the missing part, or survey the cluster"))?;
+            let mut unrendered = files.iter().filter(|file| file.role != Role::Applied);
+            ensure!(
+                !unrendered.any(|file| release.deployed_in.as_ref() == Some(&file.shown)),
+                "Kustomize or Helm decides what becomes of {}; pass --render",
+                release.origin
+            );
+            let made = release.documents().map_err(|error| {
+                anyhow!("{error}; add the missing part, pass --render, or survey the cluster")
+            })?;
             if release.name.is_none() || release.namespace.is_none() {
                 decisions.ask(format!(
                     "{} does not tell the name or the namespace of its release, so ingress-nginx is assumed; check configMap in the values",
@@ -182,6 +206,30 @@ impl Input {
 fn needs_rendering(file: &File) -> bool {
     file.role != Role::Applied
         && (has_ingress(&file.text) || file.objects().any(|own| Controller::of(own).is_some()))
+}
+
+/// Whether an object of Flux or Argo CD applies a folder with settings of its own.
+fn changes_folder(deployer: &Document) -> bool {
+    let spec = &deployer.object["spec"];
+    let has_any = |fields: &Value, names: &[&str]| names.iter().any(|name| !fields[name].is_null());
+    match (deployer.group.as_str(), deployer.kind.as_str()) {
+        ("kustomize.toolkit.fluxcd.io", "Kustomization") => has_any(
+            spec,
+            &[
+                "patches",
+                "components",
+                "targetNamespace",
+                "namePrefix",
+                "nameSuffix",
+            ],
+        ),
+        ("argoproj.io", "Application") => {
+            let mut sources = list(&spec["sources"]).chain(spec.get("source"));
+            sources
+                .any(|source| source["chart"].is_null() && has_any(source, &["helm", "kustomize"]))
+        }
+        _ => false,
+    }
 }
 
 /// Whether an unreadable document can be an Ingress, a class, or a release of ingress-nginx.

@@ -28,7 +28,7 @@ const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout
 const RESTRICTIONS: &str = "global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
 const VISIBLE: &str = "custom-http-errors compute-full-forwarded-for limit-rate proxy-add-original-uri-header proxy-next-upstream \
-    retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp";
+    retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp bind-address";
 pub(crate) const ACME: &str = "/.well-known/acme-challenge";
 /// The label that the chart of ingress-nginx puts on its objects.
 pub const CONTROLLER_LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
@@ -268,7 +268,7 @@ impl Keys<'_> {
                 .chain(&snippet.response)
                 .any(|line| line.of_authorizer().next().is_some())
         {
-            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, a rewrite with break, $remote_user, auth_request_set, proxy_ssl_name, allow, deny or input headers");
+            self.lose(key, Scope::Host, "only an annotation can have a return for all paths, a rewrite that is no redirect, $remote_user, auth_request_set, proxy_ssl_name, allow, deny or input headers");
         }
         if snippet.needs_actions() {
             self.needs_actions(key);

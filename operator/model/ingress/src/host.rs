@@ -4,6 +4,7 @@ mod authorizer;
 mod canaries;
 mod locations;
 mod order;
+mod server_rewrites;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
 use crate::settings::{Annotated, ClientValidation};
-use crate::snippet::Snippet;
+use crate::snippet::{Guard, NewTarget, Snippet};
 
 /// Beside the listed one and the default certificate.
 const OTHER_CERTIFICATES_MAX: usize = operator_index::HOST_CERTIFICATES_MAX - 2;
@@ -47,6 +48,8 @@ pub(crate) struct Host<'a> {
     other_certificates: Vec<SecretKey<'a>>,
     pub(crate) client_validation: Option<&'a ClientValidation>,
     pub(crate) snippet: Option<(&'a Annotated<'a>, &'a Snippet)>,
+    /// The rewrites of `snippet`, if a shard can apply them.
+    pub(crate) server_rewrites: &'a [(Guard, NewTarget)],
     pub(crate) locations: Vec<Location<'a>>,
     /// Whether TLS ends at the backend of the only location.
     pub(crate) is_passthrough: bool,
@@ -108,6 +111,9 @@ pub(crate) fn gather<'a>(
                 all
             }
         };
+        if !is_refused {
+            host.decide_server_rewrites(config, findings);
+        }
         host.decide_passthrough(config, findings);
         host.decide_grpc_route();
         host.report_differences(config, findings);
@@ -229,6 +235,7 @@ impl<'a> Host<'a> {
                 |one| one.host.snippet.as_ref(),
                 findings,
             ),
+            server_rewrites: &[],
             locations: Vec::new(),
             is_passthrough: false,
             authorizers: BTreeMap::new(),

@@ -76,6 +76,8 @@ pub struct WaitingHost<'a> {
     pub host: &'a str,
     /// The IngressClass, if it has its own address.
     pub separate_class: Option<&'a str>,
+    /// The GatewayClass with its address.
+    pub gateway_class: &'a str,
 }
 
 /// The Ingresses that an installation serves. The default serves none. Memory: O(derived objects).
@@ -198,7 +200,7 @@ impl Served {
     pub fn wait_for(&mut self, index: &mut Index, unread: &Unread) {
         self.apply_changed_inputs(index);
         let is_blocked = |namespace: &str, site: &Site| {
-            let gateway = self.addresses.of(site.class).gateway_name(&site.host);
+            let gateway = self.addresses.of(site.address).gateway_name(&site.host);
             PREREQUISITES
                 .iter()
                 .any(|kind| unread.has_kind(*kind, namespace))
@@ -269,12 +271,13 @@ impl Served {
             .map(|(ingress, site)| WaitingHost {
                 ingress,
                 host: &site.host,
-                separate_class: self.addresses.of(site.class).class.as_deref(),
+                separate_class: self.addresses.of(site.address).class.as_deref(),
+                gateway_class: &self.addresses.of(site.address).settings.gateway_class,
             })
     }
 
     fn is_waiting(&self, site: &Site) -> bool {
-        self.addresses.of(site.class).config.current.is_none()
+        self.addresses.of(site.address).config.current.is_none()
             || self.is_level_too_low
             || self.blocked.contains(site)
     }
@@ -301,7 +304,7 @@ impl Served {
                     for class in self.addresses.update(index, &key) {
                         let sites = self.sites.values().flatten();
                         self.outdated
-                            .extend(sites.filter(|site| site.class == class).cloned());
+                            .extend(sites.filter(|site| site.address == class).cloned());
                     }
                 }
             }
@@ -375,7 +378,7 @@ impl Served {
                 self.ingresses_by_site.set(&site, key, is_member);
                 // The edits of a stranger must not cause work for all users of a common authorizer.
                 let is_trusted = |service: &ObjectKey| {
-                    Site::of(index, &service.namespace, &site.host, site.class) == site
+                    Site::of(index, &service.namespace, &site.host, site.address) == site
                 };
                 let concerns_all = !is_edited
                     || site.tenant.is_none()
@@ -424,7 +427,7 @@ impl Served {
     }
 
     fn derive(&self, index: &Index, site: &Site, documents: &Documents) -> (Derived, NewObjects) {
-        let address = self.addresses.of(site.class);
+        let address = self.addresses.of(site.address);
         let Some(config) = address
             .config
             .current

@@ -62,6 +62,8 @@ pub(crate) struct Snippet {
     pub(crate) variables: Variables,
     /// The requests for which no `break` has ended the snippet.
     before_break: Split,
+    /// Whether a `rewrite` without a flag has changed the path for the later lines.
+    continues_after_rewrite: bool,
     /// One message for each unsupported directive that could restrict access.
     pub(crate) losses: Vec<String>,
     /// The other directives without an effect.

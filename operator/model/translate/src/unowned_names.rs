@@ -81,16 +81,31 @@ impl UnownedNames {
         name: &str,
         gateway: &GatewayKey,
     ) -> bool {
-        let own = view.gateway(gateway).map(|gateway| &gateway.class_name);
+        let Some(own) = view.gateway(gateway) else {
+            return false;
+        };
+        // The Ingresses for one shared host on one address wait together. An alias is not such a host.
+        let waits_elsewhere = || {
+            let is_own_host = own
+                .listeners
+                .first()
+                .is_some_and(|first| name_of(first) == name);
+            let host = if name == ANY_HOST { "" } else { name };
+            is_own_host
+                && own.meta.uid == api::ingress::DERIVED_GATEWAY_UID
+                && view
+                    .namespaces_waiting_for(host)
+                    .any(|other| self.is_held_by(view, name, other))
+        };
         let applicants = self.applicants.of(name);
         let mut holders = applicants
             .filter(|key| self.is_held_by(view, name, key.namespace()))
             .peekable();
         view.is_shared_host(name)
             && !self.reservations.by_name.contains_key(name)
-            && holders.peek().is_some()
+            && (holders.peek().is_some() || waits_elsewhere())
             && holders.all(|key| {
-                ingress_host(view, key).is_some_and(|other| Some(&other.class_name) != own)
+                ingress_host(view, key).is_some_and(|other| other.class_name != own.class_name)
             })
     }
 

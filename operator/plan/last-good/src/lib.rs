@@ -124,7 +124,9 @@ impl LastGood {
                     }
                     _ => continue,
                 };
-                if !unreadable.includes_route(&route) {
+                if !unreadable.includes_route(&route)
+                    || unreadable.is_on_other_address(&route, gateway)
+                {
                     continue;
                 }
                 if let Ok(entry) = decode("entry", value) {

@@ -23,7 +23,8 @@ pub struct Unreadable<'a> {
     /// The objects that are read.
     pub index: &'a Index,
     pub(crate) unread: &'a Unread,
-    waiting_ingresses: BTreeSet<&'a ObjectKey>,
+    /// Each with the GatewayClass of its address.
+    waiting_ingresses: BTreeMap<&'a ObjectKey, &'a str>,
     /// The tenants of these Ingresses, by the [`host_id`] of each host. `None` stands for all tenants, which share the host.
     waiting_tenants: BTreeMap<String, BTreeSet<Option<TenantId>>>,
     /// Whether the index lacks an object on purpose: a new one that is held, or a revived one whose pin has ended.
@@ -40,17 +41,18 @@ impl<'a> Unreadable<'a> {
         has_known_state: impl Fn(&ObjectKey) -> bool + 'a,
     ) -> Self {
         let mut waiting_tenants = BTreeMap::<_, BTreeSet<_>>::new();
-        let mut waiting_ingresses = BTreeSet::new();
+        let mut waiting_ingresses = BTreeMap::new();
         for WaitingHost {
             ingress,
             host,
             separate_class,
+            gateway_class,
         } in waiting
         {
             let tenant = (!index.is_shared_host(host)).then(|| index.tenant_of(&ingress.namespace));
             let tenants = waiting_tenants.entry(host_id(&gateway_name_in(separate_class, host)));
             tenants.or_default().insert(tenant);
-            waiting_ingresses.insert(ingress);
+            waiting_ingresses.insert(ingress, gateway_class);
         }
         Self {
             committed,
@@ -73,7 +75,7 @@ impl<'a> Unreadable<'a> {
     pub(crate) fn may_exist(&self, object: &ObjectKey) -> bool {
         match object.source_ingress() {
             Some(ingress) => {
-                self.waiting_ingresses.contains(&ingress)
+                self.waiting_ingresses.contains_key(&ingress)
                     || self.has_unread_ingresses(&ingress.namespace)
                         && self.index.ingress(&ingress).is_none()
             }
@@ -107,6 +109,15 @@ impl<'a> Unreadable<'a> {
             }
             None => self.may_exist(&key.object()),
         }
+    }
+
+    /// Whether a route is that of a waiting Ingress, and a Gateway now has another address than the
+    /// class of that Ingress. Kept rules would have other clients there.
+    pub(crate) fn is_on_other_address(&self, route: &RouteKey, gateway: &GatewayKey) -> bool {
+        let ingress = route.object().source_ingress();
+        let wanted = ingress.and_then(|ingress| self.waiting_ingresses.get(&ingress));
+        let both = wanted.zip(self.index.gateway(&gateway.whole()));
+        both.is_some_and(|(wanted, gateway)| gateway.class_name != *wanted)
     }
 
     /// The namespaces of the committed routes and ListenerSets that cannot be read, each with its Gateway.

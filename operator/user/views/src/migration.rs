@@ -86,7 +86,7 @@ fn convert(objects: &Objects<'_>, key: &ObjectKey) -> Result<Converted, String> 
         .ok_or("Shardway does not serve the class of this Ingress; run `shardway migrate`")?;
     let ingresses = served.sharing_hosts(key, CONVERTED_MAX).ok_or_else(|| {
         format!(
-            "more than {CONVERTED_MAX} Ingresses share its hosts; run `shardway migrate -n {}`",
+            "more than {CONVERTED_MAX} Ingresses share its hosts; run `shardway migrate -n {}` with its class in --ingress-class, and the values of the chart in --settings",
             key.namespace
         )
     })?;

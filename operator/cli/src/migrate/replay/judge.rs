@@ -16,6 +16,8 @@ use super::upstreams::Upstreams;
 
 /// The upstream of the paths and hosts that no Ingress has.
 const DEFAULT_BACKEND: &str = "upstream-default-backend";
+/// A part of the upstream of each Service that cert-manager creates for one HTTP-01 challenge.
+const SOLVER: &str = "-cm-acme-http-solver-";
 /// If this many of the possible hosts of a line agree with it, the others are not tried.
 const AGREEING_HOSTS_MAX: usize = 16;
 /// It stands for the `*` of a wildcard, and for the hosts without an Ingress.
@@ -70,6 +72,7 @@ pub(super) enum Doubt {
     Origin,
     Rewritten,
     ErrorPage,
+    Challenge,
     Failure,
     Malformed,
     OtherNamespace,
@@ -98,6 +101,9 @@ impl<'a> Judge<'a> {
             return Verdict::Undecided(Doubt::ErrorPage);
         }
         let hosts = self.upstreams.hosts(upstream);
+        if hosts.is_none() && upstream.contains(SOLVER) {
+            return Verdict::Undecided(Doubt::Challenge);
+        }
         if let Some(name) = &line.host {
             let name = HeaderValue::from_str(name).ok();
             let Some(name) = name

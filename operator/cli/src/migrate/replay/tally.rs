@@ -284,6 +284,7 @@ fn describe(doubt: Doubt) -> &'static str {
             "the path can be the result of a rewrite; add $request_uri to log-format-upstream"
         }
         Doubt::ErrorPage => "an error page has replaced the upstream in the log",
+        Doubt::Challenge => "cert-manager has deleted the Ingress of this challenge",
         Doubt::Failure => {
             "nginx has answered because of a limit, a timeout, an invalid request or a failed backend"
         }

@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use super::actions::Actions;
 use crate::headers::HeaderChanges;
-use crate::snippet::{Branch, Cases, Guard, HeaderLine, Snippet, Source};
+use crate::snippet::{Branch, Cases, Guard, HeaderLine, NewTarget, Snippet, Source};
 use crate::values::Parsed;
 
 /// The snippets of each block, in their order.
 pub(super) struct Blocks<'a> {
     pub(super) http: &'a Snippet,
     pub(super) server: Vec<&'a Snippet>,
+    /// Only these rewrites of the server apply.
+    pub(super) server_rewrites: &'a [(Guard, NewTarget)],
     pub(super) location: Vec<&'a Snippet>,
     /// Below format level 4, only constant headers remain, and errors get all of them.
     pub(super) can_have_actions: bool,
@@ -137,16 +139,21 @@ impl Blocks<'_> {
                 false => change(&mut constant, line),
             }
         }
+        let rewrites = self.location.iter().flat_map(|snippet| &snippet.rewrites);
+        for (guard, target) in self
+            .server_rewrites
+            .iter()
+            .chain(rewrites)
+            .filter(|_| self.can_have_actions)
+        {
+            actions.add_rewrite(guard, target);
+        }
         for snippet in self
             .server
             .iter()
             .chain(&self.location)
             .filter(|_| self.can_have_actions)
         {
-            snippet
-                .rewrites
-                .iter()
-                .for_each(|(guard, target)| actions.add_rewrite(guard, target));
             snippet.host.iter().for_each(|host| actions.set_host(host));
             snippet
                 .replacements

@@ -231,6 +231,7 @@ impl<'a> Rules<'a> {
         let mut blocks = Blocks {
             http: &config.http,
             server: Vec::new(),
+            server_rewrites: host.server_rewrites,
             location: Vec::new(),
             can_have_actions: host.can_have_actions(),
         };

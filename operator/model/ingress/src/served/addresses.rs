@@ -6,7 +6,7 @@ use operator_index::Index;
 use operator_index::host_names::gateway_name_in;
 
 use super::controller_config::ControllerConfig;
-use super::settings::{ClassNumber, Settings};
+use super::settings::{AddressNumber, Settings};
 use crate::Options;
 
 /// What applies to the Ingresses on one address.
@@ -73,7 +73,7 @@ impl Addresses {
         &self.shared.settings
     }
 
-    pub(super) fn of(&self, class: ClassNumber) -> &Address {
+    pub(super) fn of(&self, class: AddressNumber) -> &Address {
         class.map_or(&self.shared, |number| &self.separate[usize::from(number)])
     }
 
@@ -82,7 +82,7 @@ impl Addresses {
     }
 
     /// Takes note of a changed ConfigMap. Returns the addresses whose configuration has changed.
-    pub(super) fn update(&mut self, index: &Index, changed: &ObjectKey) -> Vec<ClassNumber> {
+    pub(super) fn update(&mut self, index: &Index, changed: &ObjectKey) -> Vec<AddressNumber> {
         let numbers = std::iter::once(None).chain((0..=u8::MAX).map(Some));
         let all = numbers.zip(self.iter_mut());
         all.filter_map(|(number, address)| {

@@ -58,8 +58,9 @@ impl Settings {
 
     fn set(&mut self, name: &str, value: &Value) -> Result<(), String> {
         match name {
-            // Only the chart reads them.
-            "enabled" | "className" => {}
+            // Only the chart reads it.
+            "enabled" => {}
+            "className" => self.own_class = Some(read(value)?),
             "adopt" => self.adopted_classes = read(value)?,
             "withoutClass" => self.adopts_classless = read(value)?,
             "writeStatus" => self.writes_status = read(value)?,

@@ -48,10 +48,10 @@ impl Served {
         host: &str,
     ) -> bool {
         let site = self.site(index, namespace, class, host);
-        let name = self.addresses.of(site.class).gateway_name(host);
+        let name = self.addresses.of(site.address).gateway_name(host);
         Kind::of(gateway) == Some(Kind::Gateway)
             && (gateway.name == name.as_str() || gateway.name == host_id(&name).as_str())
-            && Site::of(index, &gateway.namespace, host, site.class) == site
+            && Site::of(index, &gateway.namespace, host, site.address) == site
     }
 
     fn site(&self, index: &Index, namespace: &str, class: Option<&str>, host: &str) -> Site {
@@ -91,11 +91,11 @@ impl Served {
                     Input::Host(host) => {
                         let authorizers = self.addresses.settings().authorizers.iter();
                         let of_platform = authorizers
-                            .map(|service| Site::of(index, &service.namespace, host, site.class));
+                            .map(|service| Site::of(index, &service.namespace, host, site.address));
                         let own = [site.tenant.clone(), None].map(|tenant| Site {
                             host: host.clone(),
                             tenant,
-                            class: site.class,
+                            address: site.address,
                         });
                         for other in of_platform.chain(own) {
                             inputs.extend(complete.ingresses_by_site.of(&other).cloned());

@@ -12,7 +12,7 @@ use operator_index::{Index, Multimap};
 use operator_objects::Document;
 use operator_objects::spec::{Object, ObjectRef};
 
-use super::settings::{ClassNumber, Settings, Site};
+use super::settings::{AddressNumber, Settings, Site};
 use super::stored::{Input, Stored, ingress_document};
 use crate::Options;
 use crate::catalogue::Scope;
@@ -83,7 +83,7 @@ impl Context<'_> {
         for (host, namespace) in other_hosts(&site.host, &ingresses) {
             inputs.borrow_mut().insert(Input::Host(host.clone()));
             neighbours.extend(
-                self.trusted_site(&namespace, &host, site.class)
+                self.trusted_site(&namespace, &host, site.address)
                     .map(|other| (host, self.documents_of(&other))),
             );
         }
@@ -153,7 +153,7 @@ impl Context<'_> {
     }
 
     /// The site with a host on which an Ingress in `namespace` may rely. An Ingress of a stranger must not become its authorizer.
-    fn trusted_site(self, namespace: &str, host: &str, class: ClassNumber) -> Option<Site> {
+    fn trusted_site(self, namespace: &str, host: &str, class: AddressNumber) -> Option<Site> {
         let of_platform = self
             .settings
             .authorizers
@@ -237,7 +237,7 @@ impl Context<'_> {
             // On another address, it would show the Ingresses to other clients.
             let gateway = self.index.gateway(key);
             gateway.is_some_and(|gateway| gateway.class_name == self.options.gateway_class)
-                && Site::of(self.index, &key.namespace, &site.host, site.class) == *site
+                && Site::of(self.index, &key.namespace, &site.host, site.address) == *site
         });
         own.min_by_key(|key| {
             self.index

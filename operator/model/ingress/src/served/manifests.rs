@@ -44,7 +44,7 @@ impl Served {
         let site = ingresses
             .iter()
             .find_map(|key| self.sites.get(key)?.first());
-        let address = self.addresses.of(site.and_then(|site| site.class));
+        let address = self.addresses.of(site.and_then(|site| site.address));
         let around = Surroundings {
             config: address.config.current.as_ref()?,
             options: &address.options(self.level),

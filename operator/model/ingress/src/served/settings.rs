@@ -42,6 +42,8 @@ pub struct Settings {
     pub is_local: bool,
     /// The IngressClasses with their own addresses. They are served without `adopted_classes`.
     pub classes: Vec<ClassSettings>,
+    /// A class of this installation whose IngressClass the index can lack.
+    pub own_class: Option<String>,
     /// Whether all `adopted_classes` are meant to have the same clients.
     pub wants_one_address: bool,
 }
@@ -66,7 +68,7 @@ pub struct ClassSettings {
 }
 
 /// A position in [`Settings::classes`]. `None` stands for the shared address.
-pub(super) type ClassNumber = Option<u8>;
+pub(super) type AddressNumber = Option<u8>;
 
 impl ClassSettings {
     /// Its name and its aliases.
@@ -90,13 +92,13 @@ pub(super) struct Site {
     pub(super) host: String,
     /// `None` if all tenants share the host.
     pub(super) tenant: Option<TenantId>,
-    pub(super) class: ClassNumber,
+    pub(super) address: AddressNumber,
 }
 
 impl Site {
-    pub(super) fn of(index: &Index, namespace: &str, host: &str, class: ClassNumber) -> Self {
+    pub(super) fn of(index: &Index, namespace: &str, host: &str, address: AddressNumber) -> Self {
         Self {
-            class,
+            address,
             host: host.to_owned(),
             tenant: (!index.is_shared_host(host)).then(|| index.tenant_of(namespace)),
         }
@@ -120,7 +122,7 @@ impl Settings {
 
     /// The entry of `classes` for an IngressClass, or for Ingresses without one.
     pub fn separate_class(&self, name: Option<&str>) -> Option<&ClassSettings> {
-        self.classes.get(usize::from(self.class_number(name)?))
+        self.classes.get(usize::from(self.address_of(name)?))
     }
 
     /// The adopted classes on the shared address, if there are several and that may be a mistake.
@@ -128,7 +130,7 @@ impl Settings {
     pub fn merged_classes(&self) -> Vec<&str> {
         let adopted = self.adopted_classes.iter().map(String::as_str);
         let mut merged: Vec<&str> = adopted
-            .filter(|name| self.class_number(Some(name)).is_none())
+            .filter(|name| self.address_of(Some(name)).is_none())
             .collect();
         merged.sort_unstable();
         merged.dedup();
@@ -187,15 +189,16 @@ impl Settings {
 
     /// Why and where the Ingresses that name a class are served. `None` for those of another
     /// controller.
-    pub(super) fn role(&self, index: &Index, name: Option<&str>) -> Option<(Role, ClassNumber)> {
+    pub(super) fn role(&self, index: &Index, name: Option<&str>) -> Option<(Role, AddressNumber)> {
         let is_its =
             |class: &IngressClass| name.map_or(class.is_default, |name| class.meta.name == name);
         let mut classes = index.ingress_classes();
         let own = classes.find(|class| is_its(class) && class.controller == api::controller_name());
         let number = self
-            .class_number(name)
-            .or_else(|| self.class_number(Some(&own?.meta.name)));
-        if self.is_local || own.is_some() {
+            .address_of(name)
+            .or_else(|| self.address_of(Some(&own?.meta.name)));
+        let is_named = name.is_some() && name == self.own_class.as_deref();
+        if self.is_local || own.is_some() || is_named {
             return Some((Role::Own, number));
         }
         let is_adopted = name.map_or(self.adopts_classless, |name| {
@@ -204,7 +207,7 @@ impl Settings {
         (is_adopted || number.is_some()).then_some((Role::Adopted, number))
     }
 
-    fn class_number(&self, name: Option<&str>) -> ClassNumber {
+    fn address_of(&self, name: Option<&str>) -> AddressNumber {
         let position = self.classes.iter().position(|class| {
             name.map_or(class.adopts_classless, |name| {
                 class.names().any(|own| own == name)

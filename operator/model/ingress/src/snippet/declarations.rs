@@ -61,9 +61,7 @@ impl Snippet {
                     self.omissions.push(words[0].to_owned());
                 }
             }
-            _ if let Loss::Refused(instead) = loss
-                && !instead.is_empty() =>
-            {
+            _ if let Loss::Refused(instead) = loss => {
                 return Err(instead.into());
             }
             // Only `error_page` and directives that are refused can lead to it.
@@ -132,6 +130,10 @@ impl Snippet {
             // nginx runs `return` before it checks the access.
             (["deny", "all"], Block::ReplyLocation) if branch.is_none() => {
                 _ = self.reply.get_or_insert(Reply::text(403, None));
+            }
+            // nginx looks for a file, and finds none.
+            (["allow", "all"], Block::ReplyLocation) if branch.is_none() => {
+                _ = self.reply.get_or_insert(Reply::text(404, None));
             }
             ([kind @ ("allow" | "deny"), range], Block::PathLocation) if branch.is_none() => {
                 self.access.add(*kind == "allow", range)?;

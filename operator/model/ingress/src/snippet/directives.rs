@@ -14,6 +14,8 @@ pub(super) enum Loss {
     Harmless,
     /// It can restrict requests, or choose what answers them. With what to use instead.
     Refused(&'static str),
+    /// Unless it is converted, it counts as a restriction.
+    Unlisted,
 }
 
 const UNNEEDED: &str = "\
@@ -69,7 +71,6 @@ const REFUSED: [(&str, &str); 12] = [
     ("js_ lua_", "shards run no scripts; use an external processor"),
 ];
 
-/// A directive that no list has counts as a restriction.
 pub(super) fn loss_of(name: &str) -> Loss {
     if is_listed(UNNEEDED, name) {
         Loss::Unneeded
@@ -79,7 +80,7 @@ pub(super) fn loss_of(name: &str) -> Loss {
         Loss::Refused("shards do not run Lua")
     } else {
         let known = REFUSED.iter().find(|(names, _)| is_listed(names, name));
-        Loss::Refused(known.map_or("", |(_, instead)| instead))
+        known.map_or(Loss::Unlisted, |(_, instead)| Loss::Refused(instead))
     }
 }
 
@@ -101,7 +102,10 @@ mod tests {
             modsecurity modsecurity_rules_file access_by_lua_block js_content include mirror post_action fastcgi_pass \
             more_clear_input_headers geoip2 a_new_directive";
         for name in decisive.split_whitespace() {
-            assert!(matches!(loss_of(name), Loss::Refused(_)), "{name}");
+            assert!(
+                matches!(loss_of(name), Loss::Refused(_) | Loss::Unlisted),
+                "{name}"
+            );
         }
     }
 
@@ -110,6 +114,6 @@ mod tests {
         assert_eq!(loss_of("proxy_cache_bypass"), Loss::Unneeded);
         assert_eq!(loss_of("proxy_cache_valid"), Loss::Harmless);
         assert_eq!(loss_of("fastcgi_buffers"), Loss::Unneeded);
-        assert!(matches!(loss_of("fastcgi_param"), Loss::Refused(text) if !text.is_empty()));
+        assert!(matches!(loss_of("fastcgi_param"), Loss::Refused(_)));
     }
 }

@@ -107,6 +107,9 @@ impl Snippet {
         branch: Option<&Split>,
     ) -> Option<Parsed<()>> {
         Some(match (&directive.words()[..], &directive.block) {
+            (["set" | "return" | "rewrite", ..], _) if self.continues_after_rewrite => {
+                Err("it would see the result of an earlier rewrite; add `last` to that line".into())
+            }
             (["set", name, value], None) => self.reaching(branch).and_then(|split| {
                 let value = self.variables.expand(value, branch)?;
                 self.variables.set(name, &value, &split)
@@ -195,6 +198,8 @@ impl Snippet {
             ["redirect"] => Some(302),
             [] | ["last" | "break"] if is_url => Some(302),
             ["break"] if matches!(within, Block::PathLocation | Block::ProxyLocation) => None,
+            // `host/server_rewrites.rs` checks that the new path selects the same location.
+            [] | ["last" | "break"] if within == Block::Server && !target.contains('$') => None,
             _ => return Err("nginx would look for another location; use a redirect, or `break` in a configuration-snippet".into()),
         };
         let is_for_all = self.reaches_all(branch) && matches_all_paths(regex);
@@ -211,6 +216,7 @@ impl Snippet {
         let Some(status) = status else {
             self.rewrites
                 .extend(targets.0.into_iter().filter(|_| self.reply.is_none()));
+            self.continues_after_rewrite = flags.is_empty();
             self.before_break = split.negated().within(&self.before_break)?;
             return Ok(());
         };

@@ -66,6 +66,10 @@ fn a_mistake_in_a_class_stops_the_installation() {
     for (values, expected) in [
         ("ingress.classes[0].name=a".to_owned(), "configMap"),
         (
+            format!("{class},ingress.adopt={{a}}"),
+            "in ingress.adopt too",
+        ),
+        (
             format!("{class},ingress.classes[0].pool=other"),
             "no pool has the name other",
         ),

@@ -23,7 +23,7 @@ fn an_internal_host_answers_only_on_the_address_of_its_class() {
     let file = folder.path().join("all.yaml");
     fs::write(&file, manifests("internal")).unwrap();
     let flags = &[
-        "--set=ingress.adopt={public,partner}",
+        "--set=ingress.adopt={public,partner},ingress.configMap=none",
         "--set=ingress.classes[0].name=internal,ingress.classes[0].configMap=none",
     ];
     let up = Up::start_with_flags(&[file], flags);

@@ -154,3 +154,27 @@ fn each_class_depends_only_on_its_own_config_map() {
     );
     assert_eq!(restricted(&cluster), ["admin".to_owned()].into());
 }
+
+#[test]
+fn an_ingress_that_waits_for_its_class_stays_on_no_other_address() {
+    let mut cluster = with_internal_class(false);
+    cluster.delete(&internal_config(""));
+    cluster.apply(&ingress("a/shop", "x.test"));
+    cluster.apply(&ingress("a/admin", "x.test"));
+    cluster.store(&of_class("internal", "a/admin", "x.test"));
+    cluster.restart();
+    assert_eq!(cluster.addresses(), "shop@shared");
+}
+
+#[test]
+fn a_class_that_waits_takes_no_shared_host_from_another_address() {
+    for host in ["x.test", ""] {
+        for (public, internal) in [("a/shop", "b/admin"), ("b/shop", "a/admin")] {
+            let mut cluster = with_internal_class(true);
+            cluster.apply(&ingress(public, host));
+            cluster.apply(&of_class("internal", internal, host));
+            cluster.delete(&internal_config(""));
+            cluster.expect_addresses("admin@shared-internal shop@shared");
+        }
+    }
+}
