@@ -38,8 +38,8 @@ pub const SHARED_SESSIONS_LABEL: &str = "shardway.dev/shared-sessions";
 /// - Value: names, separated by commas
 pub const IGNORE_ANNOTATION: &str = "shardway.dev/ignore-annotations";
 
-/// Marks an Ingress whose hosts `shardway switch` has sent to Shardway, so that `--undo` removes only
-/// the target that the command has set.
+/// Marks an Ingress whose hosts `shardway switch` has sent to Shardway, so that the way back removes
+/// only the target that the command has set.
 ///
 /// - Annotation on: Ingress
 /// - Set by: Shardway

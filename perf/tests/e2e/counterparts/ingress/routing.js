@@ -66,6 +66,7 @@ export const routing = [
     ['/a/../api/b', 200, normalPath({ 'backend.url': '/api/b' })], ['/%61pi/%7e', 200, normalPath({ 'backend.url': '/api/~' })],
     [{ 'x-forwarded-for': '127.0.7.1', 'x-forwarded-proto': 'https', 'x-forwarded-port': 1, 'x-real-ip': '127.0.7.1', proxy: 'a', x_role: 'a' }, 200],
     [{ 'x-forwarded-host': 'other.test' }, 200], [{ 'x.role': 'a' }, 200], [{ method: 'TRACE' }, 405],
+    [{ reply: { headers: { 'x-accel-expires': '0' } } }, { status: 200, 'x-accel-expires': null }, { 'x-accel-expires': '0', because: 'shards pass X-Accel-* on' }],
     [{ bytes: 2 ** 20 }, 200], [{ method: 'POST', 'content-length': 2 ** 20 + 1 }, 413],
   ] },
 

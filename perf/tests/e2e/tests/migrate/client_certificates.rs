@@ -63,7 +63,7 @@ fn clients_and_their_headers_are_those_of_nginx() {
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
     let (server, list) = (
-        rcgen::generate_simple_self_signed([full_name("mutual")]).unwrap(),
+        rcgen::generate_simple_self_signed(["mutual", "front", "open"].map(full_name)).unwrap(),
         revocation_list(&issuer, 200),
     );
     let annotations =
@@ -94,7 +94,12 @@ fn clients_and_their_headers_are_those_of_nginx() {
             &json!({"ca.crt": issuer.pem() + &revoked_authority.pem() + &lowest.pem(), "ca.crl": list}),
         ),
     ];
-    let served = Migrated::serve(Form::Original, &[mutual], &others);
+    let [front, open] = ["front", "open"].map(|name| {
+        let mut own = ingress(name, name, &["Prefix / main"], &json!({}));
+        own["spec"]["tls"] = json!([{"hosts": [full_name(name)], "secretName": "server"}]);
+        own
+    });
+    let served = Migrated::serve(Form::Original, &[mutual, front, open], &others);
     for (name, text) in [
         (
             "server.pem",
@@ -131,6 +136,28 @@ fn clients_and_their_headers_are_those_of_nginx() {
             .map(|file| output_of(nginx.curl().args([&url, "--cert", file])));
         assert_eq!(ours, valid);
         assert!(revoked.contains("400"), "{revoked}");
+    }
+    for (host, expected) in [("open", "200"), ("mutual", "421")] {
+        let (url, header) = (
+            format!("https://{}/", full_name("front")),
+            format!("Host: {}", full_name(host)),
+        );
+        let status =
+            output_of(
+                served
+                    .curl()
+                    .args(["-o/dev/null", "-w%{http_code}", "-H", &header, &url]),
+            );
+        let explained = served
+            .up
+            .shardway(&["explain", &url, "-H", &header])
+            .unwrap();
+        assert_eq!(status, expected, "{host} with another server name");
+        assert_eq!(
+            explained.contains(&format!("Ingress apps/{host}")),
+            expected == "200",
+            "{explained}"
+        );
     }
     // A damaged list could have any client.
     let good = json!(list).to_string();
