@@ -301,10 +301,11 @@ async fn serve_tls(
             drop(bytes); // up to 64 KiB, and the connection can last for hours
             let stream = handshake(client, deadline, accepted, config, stream).await?;
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
-            client
-                .state
-                .routed_by_host
-                .set(routed_by_host(socket, name, stream.get_ref().1));
+            client.state.shareable_handshake.set(shareable_handshake(
+                socket,
+                name,
+                stream.get_ref().1,
+            ));
             let stream = Transport::Tls(Box::new(stream.into()));
             serve_http(client, stream, Some(server_name)).await?;
             Ok(None)
@@ -351,7 +352,7 @@ async fn serve_tls(
 }
 
 /// The handshake of a connection, if it can carry the requests of other listeners.
-fn routed_by_host(
+fn shareable_handshake(
     socket: &Socket,
     server_name: &str,
     session: &CommonState,

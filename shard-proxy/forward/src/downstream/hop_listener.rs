@@ -207,7 +207,7 @@ impl HopListener {
         let table = member.gateway.table.load_full();
         let listener = table.listener_for(port.listener_port, &passed.host);
         let is_https = listener.is_some_and(|found| found.spec.protocol == ListenerProtocol::Https);
-        state.routed_by_host.set(passed.decrypted);
+        state.shareable_handshake.set(passed.decrypted);
         let carried = if passed.decrypted.is_some() {
             Carried::DecryptedRequests(Box::new(secret))
         } else if port.is_tls {

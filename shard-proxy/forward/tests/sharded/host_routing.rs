@@ -167,7 +167,7 @@ async fn http2_client(pool: &Pool, server_name: &'static str) -> SendRequest<Byt
 }
 
 #[test]
-fn a_connection_of_http2_belongs_to_the_tenant_of_its_first_request() {
+fn a_connection_of_http2_carries_the_requests_of_several_tenants() {
     for (of_name, of_host) in PLACES {
         let pool = Pool::new(3);
         pool.add(&as_nginx(grpc_member("a", "a.test")), &[of_name]);
@@ -178,7 +178,18 @@ fn a_connection_of_http2_belongs_to_the_tenant_of_its_first_request() {
                 let calls = [0, 70_000, 2_000_000].map(|bytes| call(&client, first, bytes));
                 let statuses = futures::future::try_join_all(calls).await.unwrap();
                 assert_eq!(statuses, [200; 3]);
-                assert_eq!(call(&client, second, 0).await.unwrap(), 421);
+                let mixed = [
+                    (first, 2_000_000),
+                    (second, 2_000_000),
+                    (first, 0),
+                    (second, 0),
+                ];
+                let calls = mixed.map(|(host, bytes)| call(&client, host, bytes));
+                let statuses = futures::future::try_join_all(calls).await.unwrap();
+                assert_eq!(statuses, [200; 4], "{of_name} {of_host}");
+                for host in [second, first] {
+                    assert_eq!(call(&client, host, 70_000).await.unwrap(), 200);
+                }
             }
         });
         pool.wait_until_idle();

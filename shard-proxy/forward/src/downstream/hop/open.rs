@@ -79,7 +79,7 @@ pub(crate) async fn open<E>(
             peer: client.state.peer(),
             proxied: client.state.proxied_port.get().map(|to| (client.peer, to)),
             is_last_resort: false,
-            decrypted: client.state.routed_by_host.get(),
+            decrypted: client.state.shareable_handshake.get(),
         };
         let missed = match try_shards(client, &remote, &passed).await {
             Ok(hop) => return Ok(Opened::Hop(hop, passed.member)),

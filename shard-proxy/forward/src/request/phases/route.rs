@@ -123,7 +123,7 @@ pub(super) fn check_listener(
         if connection.is_selected_by_host
             || table.is_misdirected(connection.listener_port, server_name, host, listener)
         {
-            check_other_listener(connection, table, host)?;
+            check_routing_by_host(connection, table, host)?;
         }
         if let Some(spec) = table.spec()
             && (spec.sharing.is_some() || connection.socket.is_member)
@@ -144,12 +144,12 @@ pub(super) fn check_listener(
 
 /// Checks a request whose listener has not made the handshake. Both listeners must route by host.
 #[inline(never)]
-fn check_other_listener(
+fn check_routing_by_host(
     connection: &Connection,
     table: &GatewayTable,
     host: &str,
 ) -> Result<(), Cause> {
-    if let Some(handshake) = connection.state.routed_by_host.get()
+    if let Some(handshake) = connection.state.shareable_handshake.get()
         && let Some(policy) = table.policy_if_routed_by_host(connection.listener_port, host)
         && policy
             .tls

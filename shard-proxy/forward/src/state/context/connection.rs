@@ -188,7 +188,7 @@ impl Connection {
     #[inline]
     pub(crate) fn for_request(self: &Rc<Self>, parts: &Parts) -> Option<Rc<Self>> {
         let is_routed_by_host = if self.tls {
-            self.state.routed_by_host.get().is_some()
+            self.state.shareable_handshake.get().is_some()
         } else {
             self.gateway.is_front()
         };
@@ -217,8 +217,9 @@ impl Connection {
         if self.is_multiplexed()
             && (last.as_ref().is_some_and(is_other_tenant)
                 || views.passing.get().is_some_and(|all| is_other_remote(all)))
+            && let Err(refusal) = self.admit_second_tenant()
         {
-            return self.refusing(Refusal::OtherTenant);
+            return self.refusing(refusal);
         }
         if last.as_ref().is_some_and(is_other_tenant) {
             self.mark_mixed();
@@ -226,7 +227,17 @@ impl Connection {
         last.take_if(|last| !Arc::ptr_eq(&last.gateway, &member.gateway));
         let connection = last.get_or_insert_with(|| {
             let socket = self.socket.for_member(&self.worker, member);
-            let (client, admitted) = self.client().transfer_to_member(socket);
+            let (client, admitted) = if self.has_mixed_streams() {
+                (
+                    Client {
+                        socket,
+                        ..self.client()
+                    },
+                    Ok(()),
+                )
+            } else {
+                self.client().transfer_to_member(socket)
+            };
             let connection = self.view_by_host(&client, client.config());
             connection
                 .refusal
@@ -236,6 +247,23 @@ impl Connection {
             connection
         });
         Rc::clone(connection)
+    }
+
+    /// Lets a connection of HTTP/2 carry the streams of several tenants, as on a Gateway with guests.
+    /// Only routing by host needs that: a proxy in front does not repeat a request after a 421.
+    fn admit_second_tenant(&self) -> Result<(), Refusal> {
+        if self.state.shareable_handshake.get().is_none() {
+            return Err(Refusal::OtherTenant);
+        }
+        if !self.has_mixed_streams() {
+            self.mark_mixed();
+            if let Some(mixed) = self.state.mixed.get() {
+                mixed.leave();
+            }
+            // These hops run at the cost of the first tenant.
+            self.passing().http2.retain(|_, _| false);
+        }
+        Ok(())
     }
 
     /// Drops a result of [`Connection::for_member`] if it is the cached one.
@@ -282,10 +310,11 @@ impl Connection {
                 .or(remote.as_ref())
                 .is_some_and(|first| first.id != *id)
             {
-                return Err(Refusal::OtherTenant);
+                self.admit_second_tenant()?;
             }
-            // Other streams are served here, so the budgets of the tenant must still apply.
-            if local.is_some() {
+            // With a local view, other streams are served here, so the budgets of the tenant must
+            // still apply.
+            if local.is_some() || self.has_mixed_streams() {
                 return Ok(());
             }
         }

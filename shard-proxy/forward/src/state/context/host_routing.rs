@@ -31,10 +31,14 @@ impl Connection {
             return None;
         }
         let Some(owner) = self.owner_of_request(parts) else {
-            self.state.has_own_request.set(true);
+            self.state.sni_member_had_request.set(true);
             return Some(Rc::clone(self));
         };
-        let front = if self.tls { self.enter_front() } else { self };
+        let front = if self.tls {
+            self.front_view_or_init()
+        } else {
+            self
+        };
         match owner {
             Owner::Local(member) => Some(front.for_member(member)),
             Owner::Remote(_) => None,
@@ -45,12 +49,12 @@ impl Connection {
     fn owner_of_request(&self, parts: &Parts) -> Option<Owner> {
         let authority = host::authority(parts)?;
         let host = host::matched(authority.as_value())?;
-        let is_with_first_member = self.tls && self.front_view_within_tls().is_none();
-        if is_with_first_member && self.server_name.as_deref() == Some(&*host) {
+        let is_with_sni_member = self.tls && self.front_view_within_tls().is_none();
+        if is_with_sni_member && self.server_name.as_deref() == Some(&*host) {
             return None;
         }
         let owner = self.worker.members.find(self.state.socket(), &host)?;
-        let is_own = is_with_first_member && *owner.key() == self.gateway.key;
+        let is_own = is_with_sni_member && *owner.key() == self.gateway.key;
         (!is_own).then_some(owner)
     }
 
@@ -59,7 +63,7 @@ impl Connection {
     }
 
     /// Returns the view of the front for a request of a TLS connection.
-    fn enter_front(&self) -> &Rc<Self> {
+    fn front_view_or_init(&self) -> &Rc<Self> {
         // The connection still drains with the member of its server name, which no view knows.
         if self.is_ending() {
             self.retire();
@@ -71,9 +75,9 @@ impl Connection {
                 ..self.client()
             };
             let front = self.view_by_host(&client, Arc::clone(client.port_config()));
-            // The view must know the first tenant, because HTTP/2 cannot have a second one.
+            // The view must know the first tenant, to notice a second one.
             let server_name = self.server_name.as_deref().unwrap_or_default();
-            if self.state.has_own_request.get() {
+            if self.state.sni_member_had_request.get() {
                 match self.worker.members.find(&client.socket, server_name) {
                     Some(Owner::Local(first)) => drop(front.for_member(first)),
                     Some(Owner::Remote(_)) | None => {

@@ -58,9 +58,9 @@ pub(crate) struct ConnectionState {
     /// Whether its port and its listener served HTTP/3 when it began.
     pub(crate) advertises_http3: Cell<bool>,
     /// The handshake of the client, if its listener routes by host.
-    pub(crate) routed_by_host: Cell<Option<NegotiatedTls>>,
-    /// With `routed_by_host`: whether the member of the server name has had a request.
-    pub(super) has_own_request: Cell<bool>,
+    pub(crate) shareable_handshake: Cell<Option<NegotiatedTls>>,
+    /// With `shareable_handshake`: whether the member of the server name has had a request.
+    pub(super) sni_member_had_request: Cell<bool>,
     /// Set if the port has a ClientPolicy.
     pub(crate) port_config: OnceCell<Arc<ForwardConfig>>,
     /// The destination port in its PROXY header.
@@ -142,8 +142,8 @@ impl OpenConnection {
             is_loss_reported: Cell::new(false),
             descriptor: Cell::default(),
             advertises_http3: Cell::new(false),
-            routed_by_host: Cell::default(),
-            has_own_request: Cell::new(false),
+            shareable_handshake: Cell::default(),
+            sni_member_had_request: Cell::new(false),
             port_config: OnceCell::new(),
             proxied_port: Cell::default(),
             certificates: OnceCell::new(),

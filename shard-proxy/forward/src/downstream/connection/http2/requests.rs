@@ -30,6 +30,8 @@ pub(in crate::downstream::connection) struct Requests<F> {
     /// The slots that are polled before the connection transfers frames again.
     round: VecDeque<usize>,
     woken: Arc<Mutex<Woken>>,
+    /// Whether the slots have their tenants.
+    is_mixed: bool,
 }
 
 struct Slot<F> {
@@ -62,6 +64,7 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
             free: Vec::new(),
             round: VecDeque::new(),
             woken: Arc::default(),
+            is_mixed: false,
         }
     }
 
@@ -151,6 +154,7 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
     /// The request in this slot has brought a second tenant.
     #[cold]
     fn become_mixed(&mut self, index: usize, mixed: &MixedTask) {
+        self.is_mixed = true;
         for earlier in 0..self.slots.len() {
             self.set_tenant(earlier, Some(Rc::clone(&mixed.first)));
         }
@@ -159,6 +163,10 @@ impl<F: Future<Output = ()> + Unpin> Requests<F> {
 
     #[inline(never)]
     fn poll_mixed_slot(&mut self, index: usize, mixed: &MixedTask) {
+        // The host of a new request has brought the second tenant, before the request had a slot.
+        if !self.is_mixed {
+            self.become_mixed(index, mixed);
+        }
         let Some(slot) = self.slots.get_mut(index) else {
             return;
         };
