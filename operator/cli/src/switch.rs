@@ -19,7 +19,7 @@ use operator_write::SEGMENT;
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};
 
-use self::target::{Change, Readiness};
+use self::target::{Change, Destination, Readiness};
 use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::consent::{Consent, Reach, Yes};
@@ -44,11 +44,14 @@ pub(crate) struct Switch {
     /// Remove the target, so that the status of each Ingress decides again
     #[arg(long)]
     undo: bool,
+    /// Remove the target where the status of the Ingress has the same address. Fails for each other switched Ingress
+    #[arg(long, conflicts_with_all = ["undo", "force"])]
+    finish: bool,
     /// Only show the changes, after the API server has checked them
     #[arg(long)]
     dry_run: bool,
-    /// Also switch Ingresses with a problem, such as a refused annotation or a missing Service
-    #[arg(long, conflicts_with = "undo")]
+    /// Also switch Ingresses with a problem, such as a refused annotation or a missing Service. With --undo, remove the target whatever the status has
+    #[arg(long)]
     force: bool,
     /// Time in which Shardway must serve the Ingresses, for example 30s or 2m
     #[arg(long, value_name = "DURATION", default_value = "3m", value_parser = wait::duration)]
@@ -62,10 +65,14 @@ impl Switch {
         let cluster = client
             .cluster()
             .context("switch changes the Ingresses of a cluster; add --cluster")?;
-        let changes = if self.undo {
-            self.changes_back(cluster).await?
+        let is_removal = self.undo || self.finish;
+        let (changes, kept) = if is_removal {
+            self.removals(cluster).await?
         } else {
-            Box::pin(self.changes_to_shardway(client, cluster)).await?
+            (
+                Box::pin(self.changes_to_shardway(client, cluster)).await?,
+                0,
+            )
         };
         if !self.dry_run {
             let reach = if self.all {
@@ -76,7 +83,7 @@ impl Switch {
             consent.confirm(reach).await?;
         }
         // On the way back, one refused Ingress must not hold the others.
-        if self.dry_run || !self.undo {
+        if self.dry_run || !is_removal {
             let refused = changes.len() - patch_all(cluster, &changes, true).await.len();
             ensure!(
                 refused == 0,
@@ -92,12 +99,9 @@ impl Switch {
         for change in &done {
             print(&format!("{}{suffix}\n", one_line(&change.to_string())));
         }
-        let failed = changes.len() - done.len();
-        ensure!(
-            failed == 0,
-            "Ingresses that were not changed: {failed}; repeat the command"
-        );
-        if !self.dry_run {
+        let failed = kept + changes.len() - done.len();
+        ensure!(failed == 0, "Ingresses that were not changed: {failed}");
+        if !self.dry_run && !self.finish && !done.is_empty() {
             let note =
                 "external-dns now updates the records; without it, set them to these addresses";
             report(&line("note:", note));
@@ -105,7 +109,8 @@ impl Switch {
         Ok(())
     }
 
-    async fn changes_back(&self, cluster: &Cluster) -> anyhow::Result<Vec<Change>> {
+    /// Also returns the number of Ingresses that must keep their target.
+    async fn removals(&self, cluster: &Cluster) -> anyhow::Result<(Vec<Change>, usize)> {
         let mut ingresses = all_ingresses(cluster).await?;
         hosts::ensure_known(&ingresses, &self.hosts)?;
         ingresses.retain(|_, ingress| target::is_switched(ingress));
@@ -115,10 +120,27 @@ impl Switch {
         if ingresses.is_empty() {
             report(&line("note:", "none of these hosts is switched"));
         }
-        let changes = ingresses
-            .iter()
-            .map(|(id, ingress)| Change::back(id, ingress));
-        Ok(changes.collect())
+        let mut changes = Vec::new();
+        for (id, ingress) in &ingresses {
+            let obstacle = match target::without_target(ingress) {
+                Destination::Shardway if self.undo && !self.force => Some(
+                    "its status has the address of Shardway; give the status back to the old controller first",
+                ),
+                Destination::Nowhere if !self.force => {
+                    Some("its status has no address, so external-dns would delete its records")
+                }
+                Destination::Elsewhere if self.finish => Some(
+                    "its status does not have the address of Shardway; set writeStatus, and fix what `shardway describe` names",
+                ),
+                Destination::Shardway | Destination::Nowhere | Destination::Elsewhere => None,
+            };
+            match obstacle {
+                Some(obstacle) => report(&line("error:", &format!("{id}: {obstacle}"))),
+                None => changes.push(Change::back(id, ingress)),
+            }
+        }
+        let kept = ingresses.len() - changes.len();
+        Ok((changes, kept))
     }
 
     /// Waits until Shardway serves the selected Ingresses.
@@ -149,12 +171,19 @@ impl Switch {
 
     fn decide(&self, mut ingresses: Objects) -> anyhow::Result<Vec<Change>> {
         let (mut changes, mut errors) = (Vec::new(), 0);
-        ingresses.retain(|id, ingress| {
-            let problems = match target::readiness(ingress) {
-                Readiness::OtherClass(message) => {
-                    report(&line("note:", &format!("{id} is skipped: {message}")));
-                    return false;
-                }
+        let is_skipped = |_: &Id, ingress: &mut Value| {
+            matches!(target::readiness(ingress), Readiness::OtherClass)
+        };
+        let skipped: Objects = ingresses.extract_if(.., is_skipped).collect();
+        for id in skipped.keys() {
+            report(&line(
+                "note:",
+                &format!("{id} is skipped: Shardway does not serve its class"),
+            ));
+        }
+        for (id, ingress) in &ingresses {
+            let mut problems = match target::readiness(ingress) {
+                Readiness::OtherClass => continue,
                 Readiness::Served {
                     addresses,
                     problems,
@@ -165,9 +194,15 @@ impl Switch {
                 Readiness::Pending(reason) | Readiness::Impossible(reason) => {
                     errors += 1;
                     report(&line("error:", &format!("{id}: {reason}")));
-                    Vec::new()
+                    continue;
                 }
             };
+            let left_behind = skipped
+                .iter()
+                .filter(|(_, other)| hosts::share_clients(ingress, other));
+            problems.extend(left_behind.map(|(other, _)| {
+                format!("it would get the paths of {other}, whose class Shardway does not serve")
+            }));
             for problem in problems {
                 if self.force {
                     report(&line("warning:", &format!("{id}: {problem}")));
@@ -179,8 +214,7 @@ impl Switch {
                     ));
                 }
             }
-            true
-        });
+        }
         ensure!(errors == 0, "nothing was changed; errors: {errors}");
         ensure!(
             !changes.is_empty(),
@@ -189,7 +223,7 @@ impl Switch {
         if !self.all {
             hosts::ensure_known(&ingresses, &self.hosts)
                 .context("Shardway serves only some of these hosts")?;
-            hosts::ensure_complete(&ingresses, &self.hosts)?;
+            hosts::ensure_no_unnamed_hosts(&ingresses, &self.hosts)?;
         }
         Ok(changes)
     }
@@ -216,7 +250,7 @@ fn first_pending(ingresses: &Objects) -> Option<String> {
         .iter()
         .find_map(|(id, ingress)| match target::readiness(ingress) {
             Readiness::Pending(reason) => Some(format!("{id} is not served yet: {reason}")),
-            Readiness::OtherClass(_) | Readiness::Served { .. } | Readiness::Impossible(_) => None,
+            Readiness::OtherClass | Readiness::Served { .. } | Readiness::Impossible(_) => None,
         })
 }
 

@@ -27,10 +27,7 @@ pub(super) fn parse(text: &str) -> Result<String, &'static str> {
 pub(super) fn published_by(ingress: &Value) -> BTreeSet<String> {
     let spec = &ingress["spec"];
     let of_rules = list(&spec["rules"]).filter_map(|rule| rule["host"].as_str());
-    let of_tls = list(&spec["tls"]).flat_map(|entry| list(&entry["hosts"]));
-    let of_tls = of_tls
-        .filter_map(Value::as_str)
-        .filter(|host| !host.starts_with('*'));
+    let of_tls = tls_hosts(ingress).filter(|host| !host.starts_with('*'));
     let annotated = EXTERNAL_DNS_PREFIXES
         .iter()
         .filter_map(|prefix| {
@@ -51,7 +48,7 @@ pub(super) fn ensure_known(ingresses: &Objects, hosts: &[String]) -> anyhow::Res
 }
 
 /// Fails if the Ingresses would move a host that the user has not named.
-pub(super) fn ensure_complete(ingresses: &Objects, hosts: &[String]) -> anyhow::Result<()> {
+pub(super) fn ensure_no_unnamed_hosts(ingresses: &Objects, hosts: &[String]) -> anyhow::Result<()> {
     for (id, ingress) in ingresses {
         let others: Vec<String> = published_by(ingress)
             .into_iter()
@@ -66,12 +63,19 @@ pub(super) fn ensure_complete(ingresses: &Objects, hosts: &[String]) -> anyhow::
     Ok(())
 }
 
-/// Keeps the Ingresses that have one of the hosts.
+/// Whether two Ingresses have a host in common, at one address.
+pub(super) fn share_clients(first: &Value, second: &Value) -> bool {
+    let address = |ingress: &Value| ingress["status"]["loadBalancer"]["ingress"][0].clone();
+    address(first) == address(second) && !published_by(first).is_disjoint(&published_by(second))
+}
+
+/// Keeps the Ingresses that have one of the hosts. Here, a wildcard in `tls` counts.
 pub(super) fn retain_named(ingresses: &mut Objects, hosts: &[String]) {
     ingresses.retain(|_, ingress| {
-        published_by(ingress)
-            .iter()
-            .any(|host| hosts.contains(host))
+        let mut own = published_by(ingress)
+            .into_iter()
+            .chain(tls_hosts(ingress).map(normalized));
+        own.any(|host| hosts.contains(&host))
     });
 }
 
@@ -88,6 +92,13 @@ pub(super) fn retain_linked(ingresses: &mut Objects, hosts: &[String]) {
         }
         hosts = linked.into_iter().collect();
     }
+}
+
+fn tls_hosts(ingress: &Value) -> impl Iterator<Item = &str> {
+    let entries = list(&ingress["spec"]["tls"]);
+    entries
+        .flat_map(|entry| list(&entry["hosts"]))
+        .filter_map(Value::as_str)
 }
 
 fn all_hosts(ingresses: &Objects) -> BTreeSet<String> {
@@ -137,10 +148,17 @@ mod tests {
             (names(&named), names(&linked)),
             (vec!["ab"], vec!["ab", "bc", "c"])
         );
-        let error = ensure_complete(&named, &hosts)
+        let error = ensure_no_unnamed_hosts(&named, &hosts)
             .err()
             .map(|error| error.to_string());
         assert!(error.is_some_and(|message| message.contains("also has b.test;")));
+    }
+
+    #[test]
+    fn a_wildcard_moves_with_each_ingress_that_has_it_in_tls() {
+        let mut all = ingresses(&[("any", &["*.test"]), ("one", &["a.test"])]);
+        retain_named(&mut all, &["*.test".to_owned()]);
+        assert_eq!(names(&all), ["any", "one"]);
     }
 
     #[test]

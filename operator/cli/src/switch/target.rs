@@ -14,7 +14,7 @@ use crate::query::Id;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Readiness {
     /// Another controller has the Ingress alone.
-    OtherClass(String),
+    OtherClass,
     Pending(String),
     /// `addresses` are separated by commas.
     Served {
@@ -23,6 +23,14 @@ pub(super) enum Readiness {
     },
     /// Not even `--force` moves it.
     Impossible(String),
+}
+
+/// Where the clients of a switched Ingress would go without its target.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Destination {
+    Shardway,
+    Elsewhere,
+    Nowhere,
 }
 
 /// A patch of one Ingress.
@@ -41,7 +49,7 @@ pub(super) fn readiness(ingress: &Value) -> Readiness {
     let status = &ingress["status"];
     let first = &status["conditions"][0];
     if first["reason"] == Reason::OtherClass {
-        return Readiness::OtherClass(text(&first["message"]));
+        return Readiness::OtherClass;
     }
     let addresses: Vec<String> = list(&status["addresses"])
         .map(|address| text(&address["value"]))
@@ -58,7 +66,7 @@ pub(super) fn readiness(ingress: &Value) -> Readiness {
         (Verdict::Met(..), _) if addresses.is_empty() => {
             Readiness::Pending("Shardway has no address yet".into())
         }
-        (Verdict::Met(_, problems), _) => match own_target(ingress) {
+        (Verdict::Met(_, problems), _) => match user_target(ingress) {
             Some((name, target)) => Readiness::Impossible(format!(
                 "{name} sends its clients to {target}; point that at {addresses}, or remove the annotation"
             )),
@@ -78,6 +86,17 @@ pub(super) fn is_switched(ingress: &Value) -> bool {
     ingress["metadata"]["annotations"][SWITCHED_ANNOTATION].is_string()
 }
 
+pub(super) fn without_target(ingress: &Value) -> Destination {
+    let addresses = published_without_target(ingress);
+    if addresses.is_empty() {
+        Destination::Nowhere
+    } else if ingress["metadata"]["annotations"][SWITCHED_ANNOTATION] == addresses {
+        Destination::Shardway
+    } else {
+        Destination::Elsewhere
+    }
+}
+
 impl Change {
     pub(super) fn to_shardway(id: &Id, ingress: &Value, addresses: String) -> Self {
         let names = target_names().chain([SWITCHED_ANNOTATION.to_owned()]);
@@ -91,12 +110,7 @@ impl Change {
         let names = target_names().filter(|name| present[name] == present[SWITCHED_ANNOTATION]);
         let names = names.chain([SWITCHED_ANNOTATION.to_owned()]);
         let annotations = names.map(|name| (name, Value::Null)).collect();
-        let of_status: Vec<&str> = list(&ingress["status"]["loadBalancer"]["ingress"])
-            .filter_map(|entry| entry["ip"].as_str().or(entry["hostname"].as_str()))
-            .collect();
-        let addresses =
-            own_target(ingress).map_or_else(|| of_status.join(","), |(_, target)| target);
-        Self::new(id, ingress, annotations, addresses)
+        Self::new(id, ingress, annotations, published_without_target(ingress))
     }
 
     fn new(id: &Id, ingress: &Value, annotations: Value, addresses: String) -> Self {
@@ -125,6 +139,13 @@ impl fmt::Display for Change {
     }
 }
 
+fn published_without_target(ingress: &Value) -> String {
+    let of_status: Vec<&str> = list(&ingress["status"]["loadBalancer"]["ingress"])
+        .filter_map(|entry| entry["ip"].as_str().or(entry["hostname"].as_str()))
+        .collect();
+    user_target(ingress).map_or_else(|| of_status.join(","), |(_, target)| target)
+}
+
 fn target_names() -> impl Iterator<Item = String> {
     EXTERNAL_DNS_PREFIXES
         .iter()
@@ -132,7 +153,7 @@ fn target_names() -> impl Iterator<Item = String> {
 }
 
 /// The name and the value of a target annotation that `switch` has not set.
-fn own_target(ingress: &Value) -> Option<(String, String)> {
+fn user_target(ingress: &Value) -> Option<(String, String)> {
     let annotations = &ingress["metadata"]["annotations"];
     let mut targets = target_names().filter_map(|name| Some((annotations.get(&name)?, name)));
     let (target, name) =

@@ -167,8 +167,15 @@ pub(crate) fn a_host_switches_only_with_all_its_ingresses(
     succeeds("own.test www.own.test");
     assert_eq!(targets(), [address, address, "", ""]);
     succeeds("waf.test --force");
-    succeeds("--undo www.own.test");
+    // Shardway writes the status of its own class, so there is no way back.
+    assert!(
+        switch("--undo www.own.test")
+            .1
+            .contains("give the status back")
+    );
+    assert_eq!(targets(), [address, address, address, ""]);
+    succeeds("--undo --force www.own.test");
     assert_eq!(targets(), ["", "", address, ""]);
-    succeeds("--undo --all");
+    succeeds("--finish --all");
     assert_eq!(targets(), ["", "", "", ""]);
 }
