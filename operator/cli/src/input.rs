@@ -14,6 +14,7 @@
 mod application_sets;
 pub(crate) mod assumed;
 mod chart;
+mod cycles;
 mod deployers;
 mod environments;
 mod git;

@@ -113,7 +113,7 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
     let controllers = Controller::all_in(&input.documents);
     ensure!(
         !controllers.is_empty(),
-        "the input has no Deployment, DaemonSet or Helm values of ingress-nginx; add them, or survey the cluster. A file of values may need nginx in its name"
+        "the input has no Deployment, DaemonSet or Helm values of ingress-nginx; add them, follow Flux or Argo CD with --render, or survey the cluster. A file of values may need nginx in its name"
     );
     let (mut entries, mut found, mut needs) = (Vec::new(), Vec::new(), Needs::default());
     let classes = classes::assign(&controllers, input, decisions);

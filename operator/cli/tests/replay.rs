@@ -408,3 +408,34 @@ fn a_rewrite_of_the_server_applies_only_if_it_cannot_select_another_location() {
         assert_eq!(refused, "closed status");
     }
 }
+
+#[test]
+fn a_challenge_does_not_reach_the_target_of_a_rewrite() {
+    let snippet = json!({"server-snippet": r"rewrite \.php$ /index.php last;"});
+    let manifests = ingress(
+        "web",
+        "shop.test",
+        &["/ web", "/.well-known/acme-challenge web"],
+        &snippet,
+    );
+    let format = r#"--log-format=$scheme://$host "$request" $status $uri [$proxy_upstream_name] $upstream_addr"#;
+    for (path, expected) in [
+        ("/a.php", "equal"),
+        ("/.well-known/acme-challenge/a.php", "rewrite"),
+    ] {
+        let log = format!(
+            r#"http://shop.test "GET {path} HTTP/1.1" 200 /index.php [shop-web-80] 10.1.0.2:80"#
+        );
+        assert_eq!(verdicts(&replay(&manifests, log, &[format]).1), expected);
+    }
+}
+
+#[test]
+fn the_exact_answers_of_the_chart_include_https_for_each_host() {
+    let log = line("192.0.2.1", "GET / HTTP/2.0", "200 shop-web-80 10.1.0.2:80");
+    let verdict = |flags| verdicts(&replay(&shop(), &log, flags).1);
+    assert_eq!(
+        [verdict(&[]), verdict(&["--set=ingress.exact=true"])],
+        ["https", "equal"]
+    );
+}

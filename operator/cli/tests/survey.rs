@@ -542,3 +542,44 @@ fn a_release_that_kustomize_can_patch_must_be_rendered() {
         );
     }
 }
+
+#[test]
+fn an_ingress_that_no_deployer_reaches_is_named() {
+    let source = json!({"repoURL": "a", "path": "repo/apps"});
+    let application = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "apps"}, "spec": {"source": source, "destination": {"namespace": "apps"}}});
+    let folder = Folder::new(&[
+        ("root.yaml", &[application]),
+        ("apps/nginx.yaml", &[release("ingress-nginx", &json!({}))]),
+    ]);
+    let text = serde_saphyr::to_string(&ingress("admin", "nginx", &json!({}))).unwrap();
+    folder.write("repo/apps/below/admin.yaml", &text);
+    let output = folder.run("survey . --render");
+    assert!(
+        output
+            .stderr
+            .contains("not examined: repo/apps/below/admin.yaml;"),
+        "{}",
+        output.stderr
+    );
+}
+
+#[test]
+fn a_redirecting_server_and_the_source_of_a_secret_are_no_problems() {
+    let secret = json!({"apiVersion": "external-secrets.io/v1", "kind": "ExternalSecret", "metadata": {"namespace": "apps", "name": "web"}, "spec": {"target": {"name": "web"}}});
+    for (port, code) in [(2443, 0), (80, 1)] {
+        let snippet = format!("server {{ listen {port}; return 308 https://$host$request_uri; }}");
+        let values = json!({"controller": {"config": {"http-snippet": snippet}}});
+        let objects = [
+            release("ingress-nginx", &values),
+            ingress("web", "nginx", &json!({})),
+            app(),
+            secret.clone(),
+        ];
+        let (_, output) = Folder::new(&[("all.yaml", &objects)]).survey();
+        assert!(
+            output.code == code && output.stderr.contains("http-snippet"),
+            "{}",
+            output.stderr
+        );
+    }
+}

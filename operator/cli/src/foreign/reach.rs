@@ -39,6 +39,8 @@ pub(super) struct Reference<'a> {
 enum Role {
     /// It collects metrics or logs.
     Observer,
+    /// It fills a Secret, which is its target.
+    SecretSource,
     /// It runs the pods that it selects.
     Workload,
     /// It applies manifests, among which a policy can be.
@@ -72,7 +74,7 @@ impl<'a> Reach<'a> {
         references.retain(|reference| match role {
             Role::Unknown => true,
             Role::Deployer => reference.is_target,
-            Role::Observer | Role::Workload => false,
+            Role::Observer | Role::SecretSource | Role::Workload => false,
         });
         selectors.retain(|selector| role == Role::Unknown && !selector.is_empty());
         let labels = document.object["metadata"]["labels"].as_object();
@@ -402,6 +404,8 @@ impl Role {
             Self::Observer
         } else if document.kind.ends_with("Policy") || is_gateway_domain(&document.group) {
             Self::Unknown
+        } else if document.kind.ends_with("Secret") {
+            Self::SecretSource
         } else if has(&[
             "source",
             "sources",

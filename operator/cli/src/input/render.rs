@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::application_sets::generate;
 use super::chart::Release;
+use super::cycles::{Edge, deployed_folders};
 use super::deployers::{Content, Part, Surroundings, deployment, is_source};
 use super::kustomization::{self, Build};
 use super::programs::{Job, Output, Programs};
@@ -47,6 +48,8 @@ struct Renderer<'a> {
     written: Vec<Document>,
     /// The folders that the deployers in the repository name, as written.
     deployed: BTreeSet<PathBuf>,
+    /// The roots that a deployer names too.
+    cycle_starts: BTreeSet<PathBuf>,
     count: usize,
 }
 
@@ -64,6 +67,7 @@ pub(super) fn read(
         programs,
         written: Vec::new(),
         deployed: BTreeSet::new(),
+        cycle_starts: BTreeSet::new(),
         count: 0,
     };
     let mut trees = Vec::new();
@@ -196,7 +200,7 @@ impl Renderer<'_> {
         let charts = folders_with(paths, &["Chart.yaml"]);
         let kustomizations = folders_with(paths, &kustomization::NAMES);
         // The files and the folders that a Kustomization uses.
-        let (mut included, mut deployed) = (BTreeSet::new(), BTreeSet::new());
+        let (mut included, mut edges) = (BTreeSet::new(), Vec::new());
         for folder in &kustomizations {
             let mut inputs = Build::of(folder).inputs(tree);
             inputs.folders.remove(folder);
@@ -219,16 +223,21 @@ impl Renderer<'_> {
                 let parts = deployers
                     .filter_map(|deployer| deployment(deployer, around))
                     .flat_map(|all| all.parts);
-                deployed.extend(
-                    parts
-                        .map(|part| part.folder)
-                        .filter(|folder| !path.starts_with(folder)),
-                );
+                let folders = parts
+                    .map(|part| part.folder)
+                    .filter(|folder| !path.starts_with(folder));
+                edges.extend(folders.map(|folder| Edge {
+                    file: path.clone(),
+                    folder,
+                }));
                 if is_source(&document) {
                     self.written.push(document);
                 }
             }
         }
+        let mut deployed = deployed_folders(&edges);
+        let named = edges.into_iter().map(|edge| edge.folder);
+        self.cycle_starts = named.filter(|folder| !deployed.contains(folder)).collect();
         let is_root = |folder: &&PathBuf| {
             !included.contains(*folder)
                 && !is_in(folder, &deployed)
@@ -287,7 +296,7 @@ impl Renderer<'_> {
 
     /// Returns the source of a root, and then those that its objects apply.
     fn expand(&mut self, root: Part) -> anyhow::Result<Vec<Source>> {
-        let origin = self.tree.name(&root.folder);
+        let (origin, root_folder) = (self.tree.name(&root.folder), root.folder.clone());
         let (mut sources, mut seen) = (Vec::<Source>::new(), BTreeSet::new());
         let mut waiting = vec![(origin.clone(), root)];
         let mut rendered = Vec::new();
@@ -325,7 +334,9 @@ impl Renderer<'_> {
                 let own = (first == 0).then(|| source.folder.clone());
                 for (name, part) in source.follow(own.as_deref(), around) {
                     let name = format!("{name} from {origin}");
-                    if seen.insert(name.clone()) {
+                    let closes_cycle =
+                        part.folder == root_folder && self.cycle_starts.contains(&root_folder);
+                    if !closes_cycle && seen.insert(name.clone()) {
                         waiting.push((name, part));
                     }
                 }

@@ -12,6 +12,9 @@ use super::input::NamespacedName;
 use crate::chart_flags::ChartValues;
 use crate::nginx::{Controller, Release, address_limits};
 
+/// The default certificate that the chart creates for `ingress.exact`, in the usual installation.
+const SELF_SIGNED: (&str, &str) = ("shardway-system", "shardway-self-signed");
+
 /// What the flags and the values of the chart say about one class.
 pub(super) struct Choice {
     /// The class, and the other ones on its own address.
@@ -32,6 +35,12 @@ impl Choice {
         let separate = all.separate_class(Some(class));
         let own = separate.map_or_else(|| all.clone(), |class| all.of_class(class));
         let names = |key: &ObjectKey| (key.namespace.to_string(), key.name.to_string());
+        let has_self_signed = values
+            .ingress
+            .as_ref()
+            .is_some_and(|all| all["exact"] == true);
+        let self_signed =
+            has_self_signed.then(|| (SELF_SIGNED.0.to_owned(), SELF_SIGNED.1.to_owned()));
         Self {
             classes: match separate {
                 Some(separate) => separate.names().map(str::to_owned).collect(),
@@ -42,7 +51,7 @@ impl Choice {
             needs_no_config_map: separate.is_some() && own.config_map.is_none(),
             options: Options {
                 separate_class: separate.map(|class| class.name.clone()),
-                default_certificate: own.default_certificate.as_ref().map(names),
+                default_certificate: own.default_certificate.as_ref().map(names).or(self_signed),
                 gateway_class: own.gateway_class,
                 shared_hosts: own.shared_hosts,
                 ignores_passthrough: own.ignores_passthrough,

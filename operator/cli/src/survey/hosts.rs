@@ -31,15 +31,13 @@ impl Needs {
         decisions: &mut Decisions,
     ) -> Value {
         let controller = class.controller;
-        let certificate = controller
-            .flag("default-ssl-certificate")
-            .and_then(|text| text.split_once('/'));
+
         let options = Options {
             shared_hosts: true,
             is_exact: true,
             ignores_passthrough: !controller.is_on("enable-ssl-passthrough"),
-            // Its name can have variables, and no finding depends on it.
-            default_certificate: certificate.map(|_| ("default".into(), "default".into())),
+            // With `ingress.exact`, there always is one. No finding depends on its name.
+            default_certificate: Some(("default".into(), "default".into())),
             ..Options::default()
         };
         let others = all
@@ -105,7 +103,9 @@ fn report_losses(conversion: &Conversion, decisions: &mut Decisions) {
             &first.message
         };
         let message = format!("{}{more}: {field}: {text}", first.object);
-        decisions.add(verdict == Verdict::Refused && !has_variable, message);
+        // A backend that gets another protocol fails too.
+        let fails = verdict == Verdict::Refused || field == "backend-protocol";
+        decisions.add(fails && !has_variable, message);
     }
 }
 

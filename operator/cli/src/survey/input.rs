@@ -90,8 +90,10 @@ impl Input {
     ) -> anyhow::Result<Self> {
         let (_, read) = repository.read(&[], paths)?;
         if let Some((name, error)) = read.failures.first_key_value() {
+            let unread = read.unread.iter().find(|unread| unread.name == *name);
+            let folder = unread.map_or(name, |unread| &unread.shown);
             bail!(
-                "{name} cannot be rendered, and may have Ingresses or a controller; pass its --values, or only the other folders: {error}"
+                "{folder} cannot be rendered, and may have Ingresses or a controller; survey the cluster, or only the other folders. A chart may need --values: {error}"
             );
         }
         let files: Vec<&File> = read.files().collect();
@@ -114,13 +116,18 @@ impl Input {
             .find(|(_, settings)| settings.contains("ingress-nginx"))
         {
             bail!(
-                "{folder} is rendered without the chart of ingress-nginx; pass --charts or --pull-from, or survey the cluster"
+                "{folder} is rendered without the remote chart or base of ingress-nginx; survey the cluster, or pass --charts or --pull-from for a chart"
             );
         }
         let mut input = Self::default();
         let loaded = load(&files, &mut input.stand_ins);
         for invalid in loaded.invalid {
-            ensure!(!may_matter(&invalid), "{}", invalid.problem);
+            let fix = if invalid.content["sops"].is_object() {
+                "; decrypt the file, or survey the cluster"
+            } else {
+                ""
+            };
+            ensure!(!may_matter(&invalid), "{}{fix}", invalid.problem);
             let message = invalid.problem.to_string();
             input
                 .unreadable
@@ -143,6 +150,17 @@ impl Input {
         {
             decisions.ask(format!(
                 "the Ingresses of charts that are not rendered are not examined, such as those of {first}; pass --charts or --pull-from, or survey the cluster"
+            ));
+        }
+        let unused = read
+            .unread
+            .iter()
+            .filter(|file| file.text().is_some_and(|text| has_ingress(&text)));
+        let unused: Vec<&str> = unused.map(|file| file.shown.as_str()).collect();
+        if !unused.is_empty() {
+            decisions.ask(format!(
+                "no rendered folder uses these files with Ingresses, so they are not examined: {}; if they are deployed, survey the cluster",
+                unused.join(", ")
             ));
         }
         Ok(input)

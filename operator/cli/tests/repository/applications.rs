@@ -314,3 +314,22 @@ fn an_application_that_applies_itself_has_its_other_sources_followed() {
     ]);
     expect_definite(repository.plan(&[("shop/policy.yaml", "")]), 1, OPENS);
 }
+
+#[test]
+fn applications_that_apply_each_other_are_followed() {
+    let application = |name: &str, path: &str| {
+        let spec = format!(
+            "spec: {{destination: {{namespace: shop}}, source: {{repoURL: a, path: {path}}}}}"
+        );
+        object("argoproj.io/v1alpha1", "Application", name, &spec)
+    };
+    let repository = Repository::new(&[
+        ("argo/root.yaml", &application("root", "apps")),
+        ("apps/argo.yaml", &application("argo", "argo")),
+        ("apps/shop.yaml", &application("shop", "shop")),
+        ("shop/gateway.yaml", &without_namespace(GATEWAY)),
+        ("shop/route.yaml", &without_namespace(ROUTE)),
+        ("shop/policy.yaml", &without_namespace(POLICY)),
+    ]);
+    expect_definite(repository.plan(&[("shop/policy.yaml", "")]), 1, OPENS);
+}

@@ -11,7 +11,7 @@ use crate::catalogue::Scope;
 use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
-use crate::snippet::Snippet;
+use crate::snippet::{HeaderLine, Piece, Snippet};
 
 const NAME: &str = "server-snippet";
 
@@ -41,7 +41,7 @@ impl Host<'_> {
             .locations
             .iter()
             .filter(|location| !location.is_challenge());
-        let (answering, forwarding): (Vec<_>, Vec<_>) =
+        let (answering, others): (Vec<_>, Vec<_>) =
             lasting.partition(|location| matches!(location.target, Target::Reply(_)));
         let reaches_root = |path: &str| {
             api::path::normalise(path).is_some_and(|normal| normal == path)
@@ -56,25 +56,35 @@ impl Host<'_> {
             .iter()
             .map(|(_, target)| target.path.constant());
         // The snippet of the ConfigMap follows, and `last` would skip it.
-        matches!(forwarding[..], [only] if ignores_path(only, config))
+        matches!(others[..], [only] if is_plain_root(only, config))
             && config.server.answers.is_empty()
             && targets.all(|path| path.is_some_and(reaches_root))
     }
 }
 
-fn ignores_path(location: &Location<'_>, config: &Config) -> bool {
-    let is_blind = |snippet: &&Snippet| {
-        let variables = [Variable::Path, Variable::Query, Variable::Search];
-        snippet.answers.is_empty()
-            && snippet.rewrites.is_empty()
-            && snippet.branches.is_empty()
-            && !variables
-                .iter()
-                .any(|variable| snippet.has_header_with(variable))
-    };
+fn is_plain_root(location: &Location<'_>, config: &Config) -> bool {
+    let is_unchanged = location
+        .forward()
+        .is_some_and(|forward| forward.rewrite.is_none());
     location.pattern == Pattern::root()
-        && location
-            .forward()
-            .is_some_and(|forward| forward.rewrite.is_none())
-        && location.snippets(config).iter().all(is_blind)
+        && is_unchanged
+        && location.snippets(config).into_iter().all(ignores_uri)
+}
+
+/// Whether a snippet has the same effect before and after a rewrite.
+fn ignores_uri(snippet: &Snippet) -> bool {
+    let is_of_uri = |piece: &Piece| {
+        matches!(
+            piece,
+            Piece::Request(
+                Variable::Path | Variable::Query | Variable::Search | Variable::Parameter(_)
+            )
+        )
+    };
+    // A value with several cases can come from a map of the path.
+    let is_fixed = |line: &HeaderLine| matches!(&line.value.0[..], [(_, text)] if !text.0.iter().any(is_of_uri));
+    snippet.answers.is_empty()
+        && snippet.rewrites.is_empty()
+        && snippet.branches.is_empty()
+        && snippet.header_lines().all(is_fixed)
 }

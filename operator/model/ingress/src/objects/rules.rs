@@ -231,7 +231,7 @@ impl<'a> Rules<'a> {
         let mut blocks = Blocks {
             http: &config.http,
             server: Vec::new(),
-            server_rewrites: host.server_rewrites,
+            server_rewrites: &[],
             location: Vec::new(),
             can_have_actions: host.can_have_actions(),
         };
@@ -242,6 +242,10 @@ impl<'a> Rules<'a> {
         {
             blocks.server = host.server_snippets(config).collect();
             blocks.location = location.snippets(config);
+            // A challenge needs no login, so it must not reach the target of a rewrite.
+            if !location.is_challenge() {
+                blocks.server_rewrites = host.server_rewrites;
+            }
             place = self.place(location);
         }
         let mut actions = Actions::new(&place);

@@ -22,6 +22,26 @@ pub(super) fn is_unneeded(name: &str) -> bool {
     loss_of(name) == Loss::Unneeded
 }
 
+/// Whether a block `server` gets no request of an Ingress, and forwards none. The manifests of
+/// ingress-nginx for a load balancer of AWS that ends TLS have one.
+fn only_answers_on_own_port(body: &[Directive]) -> bool {
+    /// The ports that ingress-nginx usually has.
+    const TAKEN: [u16; 5] = [80, 442, 443, 8080, 8443];
+    let lines: Vec<Vec<&str>> = body.iter().map(Directive::words).collect();
+    let is_harmless = |line: &Vec<&str>| match line[..] {
+        ["listen", address, ..] => {
+            let port = address
+                .rsplit(':')
+                .next()
+                .and_then(|port| port.parse().ok());
+            port.is_some_and(|port| !TAKEN.contains(&port))
+        }
+        ["return" | "server_name", ..] => true,
+        _ => false,
+    };
+    lines.iter().all(is_harmless) && lines.iter().any(|line| line[0] == "listen")
+}
+
 impl Snippet {
     /// `branch` is the index of the block `if` around it.
     pub(super) fn declare(
@@ -54,6 +74,13 @@ impl Snippet {
             ) if branch.is_none() => {}
             (["proxy_set_header", name, _], None, Block::ProxyLocation)
                 if name.eq_ignore_ascii_case("host") => {}
+            (["server"], Some(body), Block::Http) if only_answers_on_own_port(body) => {
+                self.omissions.push(
+                    "a server on another port; if it redirects to HTTPS, set force-ssl-redirect"
+                        .into(),
+                );
+                self.omissions.truncate(LOSSES_MAX);
+            }
             _ if loss == Loss::Harmless => {
                 if self.omissions.len() < LOSSES_MAX
                     && self.omissions.iter().all(|known| known != words[0])
