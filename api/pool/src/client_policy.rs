@@ -126,6 +126,8 @@ pub struct IngressNginx {
     /// Whether the X-Request-ID of each client is kept, and not only that of a trusted proxy. Default: false.
     #[serde(rename = "keepRequestID")]
     pub keep_request_id: Option<bool>,
+    /// Whether X-Forwarded-For has all received addresses and then that of the connection, in place of the client IP. Any client can choose the received addresses. Default: false. It needs format level 5.
+    pub full_forwarded_for: Option<bool>,
     /// Names: backends get ssl-client-verify, ssl-client-subject-dn and ssl-client-issuer-dn. Leaf: also ssl-client-cert. Clients cannot send these headers then. In the mode AllowInsecureFallback, an invalid certificate counts as none.
     #[schemars(extend("enum" = ["Names", "Leaf"]))]
     pub client_certificate: Option<String>,

@@ -93,6 +93,8 @@ impl Level {
     pub const ENDED_PINS: Self = Self(5);
     /// The first level that stores since when an earlier version is served, and why a hold has ended.
     pub const VERSION_NOTES: Self = Self(5);
+    /// The first level with `ingressNginx.fullForwardedFor`.
+    pub const FULL_FORWARDED_FOR: Self = Self(5);
     /// The highest level that this program reads.
     pub const MAX: Self = Self(5);
 

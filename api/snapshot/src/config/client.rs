@@ -96,6 +96,11 @@ pub struct NginxHeaders {
     /// Whether each client can choose `X-Request-ID`.
     #[cbor(n(3), default)]
     pub keeps_request_id: bool,
+    /// Whether `X-Forwarded-For` keeps the received addresses. Never `Some(false)`: `None` keeps
+    /// the bytes of level 4.
+    #[n(4)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub has_full_forwarded_for: Option<bool>,
 }
 
 /// What backends learn about a validated certificate.

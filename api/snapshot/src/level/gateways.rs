@@ -31,7 +31,10 @@ struct_levels! {
     ClientTimeouts { handshake_ms, header_ms, idle_ms, connection_ms }
     ClientValidation { trust, required }
     Http3 { advertised_port, delay_secs }
-    NginxHeaders { allows_underscores, trusts_only_address, certificate, keeps_request_id }
+    NginxHeaders {
+        allows_underscores, trusts_only_address, certificate, keeps_request_id;
+        has_full_forwarded_for => FULL_FORWARDED_FOR,
+    }
     PathHandling { encoded_slash, merges_slashes; dot_segments => SPELLING }
     ProxyProtocol { is_required, trusted }
     TlsParameters { allows_tls12, allows_tls13, cipher_suites, groups }

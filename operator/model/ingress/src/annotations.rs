@@ -132,6 +132,13 @@ impl<'a> Annotations<'a> {
                     "as in ingress-nginx, it needs a backend-protocol with TLS",
                 );
             }
+            Support::Missing if is_proxy_ssl_detail(name) && !self.has_proxy_ssl_secret() => {
+                self.report(
+                    name,
+                    Verdict::Ignored,
+                    "as in ingress-nginx, it needs proxy-ssl-secret",
+                );
+            }
             Support::Missing if firewall::ANNOTATIONS.contains(&name) => {
                 // Without a firewall, their verdict depends on their effect together.
                 if self.options.firewall.is_some() {
@@ -156,6 +163,10 @@ impl<'a> Annotations<'a> {
             &*protocol.unwrap_or_default().trim().to_ascii_uppercase(),
             "" | "HTTP" | "GRPC"
         )
+    }
+
+    fn has_proxy_ssl_secret(&self) -> bool {
+        !self.ingress.metadata["annotations"][format!("{PREFIX}proxy-ssl-secret")].is_null()
     }
 
     fn note_other_tool(&mut self, key: &str) {
@@ -305,6 +316,11 @@ pub(crate) fn lose(
     let (finding, refused) = finding_for_loss(&ingress.key, ingress.metadata, name, scope, cause);
     findings.insert(finding);
     refused
+}
+
+/// Whether an annotation tunes TLS to backends, and does not ask for its verification.
+fn is_proxy_ssl_detail(name: &str) -> bool {
+    name.starts_with("proxy-ssl-") && catalogue::scope(name) == Scope::Nothing
 }
 
 fn is_off(text: &str) -> bool {

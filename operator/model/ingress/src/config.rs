@@ -27,7 +27,7 @@ const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout
 /// Keys without a translation that can restrict access.
 const RESTRICTIONS: &str = "global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
-const VISIBLE: &str = "custom-http-errors compute-full-forwarded-for limit-rate proxy-add-original-uri-header proxy-next-upstream \
+const VISIBLE: &str = "custom-http-errors limit-rate proxy-next-upstream \
     retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp bind-address";
 pub(crate) const ACME: &str = "/.well-known/acme-challenge";
 /// The label that the chart of ingress-nginx puts on its objects.
@@ -101,6 +101,8 @@ pub(crate) struct Config {
     pub(crate) client_policy: Value,
     /// `ingressNginx` of each ClientPolicy.
     pub(crate) request_headers: Value,
+    /// `fullForwardedFor`, which needs a higher format level than the other fields.
+    pub(crate) has_full_forwarded_for: bool,
     /// `block-cidrs`.
     pub(crate) blocked: Vec<String>,
     /// What the blocks `http`, `server` and `location` of each host get.
@@ -165,7 +167,14 @@ impl Config {
         keys.headers("proxy-set-headers", Scope::Host, others, |name, value| {
             location.set_request_header(name, value)
         });
+        if keys.setting("proxy-add-original-uri-header", boolean) == Some(true) {
+            drop(location.set_request_header("X-Original-URI", "$request_uri"));
+        }
+        // As in the template of ingress-nginx, it has no effect alone.
+        let has_full_forwarded_for =
+            keys.setting("compute-full-forwarded-for", boolean) == Some(true) && trusts_scheme;
         Self {
+            has_full_forwarded_for,
             request_headers: json!({"allowUnderscores": allows_underscores, "trustOnlyIP": (has_real_ip && !trusts_scheme).then_some(true)}),
             blocked: keys
                 .restriction("block-cidrs", values::ranges)

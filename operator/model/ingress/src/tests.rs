@@ -171,6 +171,13 @@ fn an_unsupported_restriction_refuses_its_scope_until_the_loss_is_accepted() {
             annotations[firewall::SNIPPET] = json!("SecRuleEngine On");
             names = firewall::ANNOTATIONS.join(",");
         }
+        if name.starts_with("proxy-ssl-") && scope == Scope::Nothing {
+            let alone = beside_others(&annotations);
+            assert_eq!(alone.verdict(&name), Some(Verdict::Ignored), "{name}");
+            annotations["proxy-ssl-secret"] = json!("a/backend");
+            annotations[IGNORE] = json!("proxy-ssl-secret");
+            names += ",proxy-ssl-secret";
+        }
         let lost = beside_others(&annotations);
         assert_eq!((lost.verdict(&name), &*lost.served()), expected, "{name}");
         annotations[IGNORE] = json!(format!("x, {names}"));

@@ -203,6 +203,10 @@ fn value(field: &ClientField) -> String {
                     headers.trusts_only_address,
                     ", trusts a proxy only for the client IP",
                 ),
+                (
+                    headers.has_full_forwarded_for.is_some(),
+                    ", appends to X-Forwarded-For",
+                ),
                 (headers.certificate.is_some(), ", sets ssl-client-*"),
             ];
             let set = options

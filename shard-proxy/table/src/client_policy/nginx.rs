@@ -102,6 +102,20 @@ impl ClientPolicy {
         }
     }
 
+    /// With `fullForwardedFor`: the received addresses and the peer. Call it before the request is
+    /// sanitized.
+    pub fn full_forwarded_for(&self, headers: &Headers, peer: &HeaderValue) -> Option<HeaderValue> {
+        self.nginx?.has_full_forwarded_for?;
+        let received = headers
+            .get_all_ignoring_case("x-forwarded-for")
+            .map(|line| line.as_bytes());
+        let all: Vec<&[u8]> = received
+            .filter(|line| !line.is_empty())
+            .chain([peer.as_bytes()])
+            .collect();
+        HeaderValue::from_bytes(&all.join(&b", "[..])).ok()
+    }
+
     /// With `ingressNginx`: adds the headers about the connection to a sanitized request.
     pub fn add_nginx_headers(
         &self,

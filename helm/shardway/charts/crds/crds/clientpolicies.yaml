@@ -181,6 +181,10 @@ spec:
                     - Leaf
                     nullable: true
                     type: string
+                  fullForwardedFor:
+                    description: "Whether X-Forwarded-For has all received addresses and then that of the connection, in place of the client IP. Any client can choose the received addresses. Default: false. It needs format level 5."
+                    nullable: true
+                    type: boolean
                   keepRequestID:
                     description: "Whether the X-Request-ID of each client is kept, and not only that of a trusted proxy. Default: false."
                     nullable: true

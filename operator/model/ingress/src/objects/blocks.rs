@@ -148,9 +148,9 @@ impl Blocks<'_> {
         {
             actions.add_rewrite(guard, target);
         }
-        for snippet in self
-            .server
-            .iter()
+        for snippet in [&self.http]
+            .into_iter()
+            .chain(&self.server)
             .chain(&self.location)
             .filter(|_| self.can_have_actions)
         {

@@ -92,6 +92,9 @@ pub(super) fn add_client_policy(
         fields["ingressNginx"] = config.request_headers.clone();
         fields["ingressNginx"]["keepRequestID"] =
             json!(host.options.mimics_nginx().then_some(true));
+        let is_full = config.has_full_forwarded_for
+            && host.options.level >= api_snapshot::Level::FULL_FORWARDED_FOR;
+        fields["ingressNginx"]["fullForwardedFor"] = json!(is_full.then_some(true));
         let detail = if forwards_leaf { "Leaf" } else { "Names" };
         fields["ingressNginx"]["clientCertificate"] =
             json!(host.has_certificate_headers().then_some(detail));

@@ -14,6 +14,9 @@ use crate::values::{self, Parsed};
 
 /// Directives of the block `http` that only define what others use.
 const DEFINITIONS: &str = "map geo log_format proxy_cache_path limit_req_zone limit_conn_zone lua_shared_dict upstream split_clients";
+/// Directives of the block `http` that edit the responses of all hosts.
+const INHERITED_FROM_HTTP: &str =
+    "add_header more_set_headers more_clear_headers proxy_hide_header proxy_cookie_flags";
 /// ingress-nginx writes these directives into each location, so they have no effect in a server.
 const SET_BY_LOCATIONS: &str =
     "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
@@ -95,6 +98,9 @@ impl Snippet {
             (["location", name], Some(_), Block::Server) if name.starts_with('@') => {}
             (["location", pattern @ ..], Some(body), Block::Server) if branch.is_none() => {
                 self.add_location(pattern, body)?;
+            }
+            ([name, ..], None, Block::Http) if is_listed(INHERITED_FROM_HTTP, name) => {
+                self.declare_for_requests(&words, within, branch)?;
             }
             (_, Some(_), _) | (_, _, Block::Http) => return Err(unsupported()),
             (_, None, Block::Authorizer) => self.declare_for_authorizer(&words)?,

@@ -268,6 +268,7 @@ fn headers(spec: crd::Headers) -> ClientField {
 fn ingress_nginx(spec: crd::IngressNginx) -> ClientField {
     ClientField::IngressNginx(NginxHeaders {
         keeps_request_id: spec.keep_request_id.unwrap_or_default(),
+        has_full_forwarded_for: spec.full_forwarded_for.filter(|is_set| *is_set),
         allows_underscores: spec.allow_underscores.unwrap_or_default(),
         trusts_only_address: spec.trust_only_ip.unwrap_or_default(),
         certificate: spec.client_certificate.map(|detail| match detail.as_str() {

@@ -51,6 +51,10 @@ impl ClientPolicy {
                     paths.dot_segments = None;
                     ("paths.dotSegments", true)
                 }
+                ClientField::IngressNginx(headers) if level >= Level::NGINX_HEADERS => {
+                    headers.has_full_forwarded_for = None;
+                    ("ingressNginx.fullForwardedFor", true)
+                }
                 // These fields are dropped. Do not list a new field here if dropping it would admit
                 // more clients.
                 ClientField::ClientIp(_)

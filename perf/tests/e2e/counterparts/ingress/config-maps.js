@@ -208,6 +208,19 @@ export const configMaps = [
     ] },
   ] },
 
+  { name: 'headers for all hosts',
+    data: { 'use-forwarded-headers': 'true', 'compute-full-forwarded-for': 'true', 'proxy-add-original-uri-header': 'true', 'proxy-real-ip-cidr': '127.0.6.0/24',
+      'http-snippet': 'more_set_headers "X-Frame-Options: DENY"; proxy_cookie_flags ~ secure;' },
+    http: `${realIp('X-Forwarded-For')} proxy_cookie_flags ~ secure;`, location: 'proxy_set_header X-Original-URI $request_uri;', sites: [
+    { name: 'all-addresses', rows: [
+      [{ ...proxy, 'x-forwarded-for': `127.0.7.1, ${inside.from}` },
+        { source: 'nginx.tmpl', 'backend.x-forwarded-for': `127.0.7.1, ${inside.from}, ${proxy.from}`, 'backend.x-real-ip': inside.from }],
+      [outside, { source: 'nginx.tmpl', 'backend.x-forwarded-for': outside.from, 'x-frame-options': 'DENY' }],
+      [{ path: '/a?b', 'x-original-uri': '/forged' }, { 'backend.x-original-uri': '/a?b' }],
+      [{ reply: { headers: { 'set-cookie': 'a=1' } } }, { 'set-cookie': ['a=1; Secure'] }],
+    ] },
+  ] },
+
   { name: 'forwarded headers', data: { 'use-forwarded-headers': 'true', 'proxy-real-ip-cidr': '127.0.6.0/24' }, http: realIp('X-Forwarded-For'), sites: [
     { name: 'forwarded', paths: withEmpty, fields: ['backend.x-original-forwarded-for'], rows: [
       [{ ...proxy, path: escaped }, client(proxy.from)], [{ ...outside, 'x-forwarded-for': inside.from }, client(outside.from)],

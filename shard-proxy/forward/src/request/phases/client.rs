@@ -77,7 +77,11 @@ pub(super) fn sanitize(
         .get(&X_REQUEST_ID)
         .filter(|_| is_trusted || policy.nginx.is_some_and(|nginx| nginx.keeps_request_id))
         .map(|id| id.to_owned());
+    let all_addresses = policy.full_forwarded_for(&parts.headers, &connection.forwarded.client);
     sanitize_request(parts, found, &forwarded, authority);
+    if let Some(addresses) = all_addresses {
+        parts.headers.insert("x-forwarded-for", addresses);
+    }
     if policy.headers.request_id {
         remove_with_aliases(&mut parts.headers, X_REQUEST_ID.as_str());
         let id = request_id.or_else(random_id).ok_or(Cause::NoResources)?;
