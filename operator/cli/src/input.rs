@@ -49,7 +49,7 @@ use self::tree::Tree;
 pub(crate) use self::tree::{File, Role, parse_settings};
 
 /// The flags that say how to read a repository.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(crate) struct Repository {
     /// Compare with this git revision of the same paths. Implies --render
     #[arg(long, value_name = "REVISION")]
@@ -62,7 +62,7 @@ pub(crate) struct Repository {
 }
 
 /// The flags that say how to render a repository.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct Rendering {
     /// Render Kustomizations and charts with your kustomize or kubectl, and helm, as Flux and Argo CD would
     #[arg(long)]

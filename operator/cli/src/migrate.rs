@@ -17,8 +17,8 @@ use operator_objects::Document;
 use operator_objects::manifest::is_dns_subdomain;
 
 use self::compare::Address;
-use self::controller::Choice;
-use self::input::{Input, NamespacedName};
+use self::controller::{Choice, NamespacedName};
+use self::input::Input;
 use self::replay::Replay;
 use crate::chart_flags::ChartFlags;
 use crate::cluster::Cluster;
@@ -115,6 +115,7 @@ impl Migrate {
             (false, _) => {
                 let manifests = crate::check::read(&paths)?;
                 releases = crate::nginx::releases_in(&manifests);
+                input::warn_about_unrendered(&paths);
                 input::from_files(manifests, namespace)?
             }
         };

@@ -583,3 +583,36 @@ fn a_redirecting_server_and_the_source_of_a_secret_are_no_problems() {
         );
     }
 }
+
+#[test]
+fn controllers_in_several_clusters_stop_the_survey() {
+    let applications = ["a", "b"].map(|cluster| {
+        let spec = json!({"source": {"repoURL": "charts.test", "chart": "ingress-nginx"}, "destination": {"name": cluster, "namespace": "edge"}});
+        json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": cluster}, "spec": spec})
+    });
+    let (_, output) = Folder::new(&[("all.yaml", &applications)]).survey();
+    assert!(
+        output.stdout.is_empty() && output.stderr.contains("several clusters: a, b"),
+        "{}",
+        output.stderr
+    );
+}
+
+#[test]
+fn migrate_warns_about_an_ingress_that_kustomize_can_restrict() {
+    let folder = Folder::new(&[("app.yaml", &[ingress("web", "nginx", &json!({})), app()])]);
+    let warns = || {
+        folder
+            .run("migrate repo")
+            .stderr
+            .contains("can add restrictions to repo/app.yaml")
+    };
+    assert!(!warns());
+    let allowlist =
+        "commonAnnotations: {nginx.ingress.kubernetes.io/whitelist-source-range: 10.0.0.0/8}";
+    folder.write(
+        "repo/kustomization.yaml",
+        &format!("resources: [app.yaml]\n{allowlist}\n"),
+    );
+    assert!(warns());
+}

@@ -399,7 +399,9 @@ impl Role {
         };
         let ends = ["Monitor", "Monitoring", "Scrape", "Probe", "Logs"];
         if ends.iter().any(|end| document.kind.ends_with(end))
-            || document.group.contains("monitoring")
+            || ["monitoring", "grafana"]
+                .iter()
+                .any(|word| document.group.contains(word))
         {
             Self::Observer
         } else if document.kind.ends_with("Policy") || is_gateway_domain(&document.group) {

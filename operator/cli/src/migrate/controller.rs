@@ -8,9 +8,11 @@ use operator_ingress::{Options, is_ingress};
 use operator_objects::Document;
 use operator_objects::spec::Ingress;
 
-use super::input::NamespacedName;
 use crate::chart_flags::ChartValues;
 use crate::nginx::{Controller, Release, address_limits};
+
+/// A namespace and a name.
+pub(super) type NamespacedName = (String, String);
 
 /// The default certificate that the chart creates for `ingress.exact`, in the usual installation.
 const SELF_SIGNED: (&str, &str) = ("shardway-system", "shardway-self-signed");

@@ -1,6 +1,7 @@
 //! Reads Ingresses, Services and the ConfigMap of ingress-nginx, from files or from a cluster.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 use api::ObjectKey;
@@ -13,12 +14,10 @@ use operator_source::Manifests;
 
 use super::controller::Choice;
 use crate::cluster::Cluster;
+use crate::input::{Repository, Role};
 use crate::nginx::add_config_maps;
 use crate::objects::{self, text};
 use crate::terminal::{line, one_line, report};
-
-/// A namespace and a name.
-pub(super) type NamespacedName = (String, String);
 
 pub(super) struct Input {
     pub(super) documents: Vec<Document>,
@@ -205,4 +204,27 @@ pub(super) async fn from_cluster(
     );
     add_config_maps(cluster, named, &mut documents).await?;
     Ok(documents)
+}
+
+/// A Kustomization or a chart can add a restriction that the file itself does not have.
+pub(super) fn warn_about_unrendered(paths: &[PathBuf]) {
+    // A pipe can be read only once.
+    let stored: Vec<PathBuf> = paths
+        .iter()
+        .filter(|path| path.is_dir() || path.is_file())
+        .cloned()
+        .collect();
+    let Ok((_, written)) = Repository::default().read(&[], &stored) else {
+        return;
+    };
+    let mut unrendered = written
+        .files()
+        .filter(|file| file.role != Role::Applied && file.objects().any(is_ingress));
+    if let Some(file) = unrendered.next() {
+        let message = format!(
+            "Kustomize or Helm can add restrictions to {}, which the result would lack; convert their output, as in `kustomize build | shardway migrate -`",
+            file.shown
+        );
+        report(&line("warning:", &message));
+    }
 }

@@ -1,6 +1,6 @@
 //! Reads the objects of a survey, from a cluster or from files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use anyhow::{Context, anyhow, bail, ensure};
@@ -15,7 +15,7 @@ use crate::foreign::list_policies;
 use crate::input::variables::StandIns;
 use crate::input::{File, Invalid, Repository, Role, load};
 use crate::nginx::{Controller, Source, add_config_maps, releases};
-use crate::objects::{list, plain};
+use crate::objects::{list, plain, text};
 
 #[derive(Default)]
 pub(super) struct Input {
@@ -110,15 +110,17 @@ impl Input {
                 deployer.key()
             );
         }
-        if let Some((folder, _)) = read
-            .omitted
-            .iter()
-            .find(|(_, settings)| settings.contains("ingress-nginx"))
-        {
+        if let Some((folder, _)) = read.omitted.iter().find(|(_, settings)| {
+            ["\"ingress-nginx\"", "/ingress-nginx"]
+                .iter()
+                .any(|name| settings.contains(name))
+        }) {
             bail!(
                 "{folder} is rendered without the remote chart or base of ingress-nginx; survey the cluster, or pass --charts or --pull-from for a chart"
             );
         }
+        let applications = read.followed.iter().map(|followed| &followed.document);
+        ensure_one_cluster(applications.chain(files.iter().flat_map(|file| file.objects())))?;
         let mut input = Self::default();
         let loaded = load(&files, &mut input.stand_ins);
         for invalid in loaded.invalid {
@@ -218,6 +220,37 @@ impl Input {
         }
         Ok(())
     }
+}
+
+/// The controllers of several clusters would look like those of one, with one set of Ingresses.
+fn ensure_one_cluster<'a>(objects: impl Iterator<Item = &'a Document>) -> anyhow::Result<()> {
+    let mut clusters = BTreeSet::new();
+    for object in objects.filter(|object| object.kind == "Application") {
+        let spec = &object.object["spec"];
+        let mut sources = list(&spec["sources"]).chain(spec.get("source"));
+        let names_controller = |source: &Value| {
+            ["chart", "path"]
+                .iter()
+                .any(|field| text(&source[field]).contains("ingress-nginx"))
+        };
+        if sources.any(names_controller) {
+            let destination = &spec["destination"];
+            let cluster = text(destination.get("name").unwrap_or(&destination["server"]));
+            let is_local = cluster == "in-cluster" || cluster.contains("kubernetes.default.svc");
+            clusters.insert(if is_local {
+                "in-cluster".to_owned()
+            } else {
+                cluster
+            });
+        }
+    }
+    let clusters: Vec<String> = clusters.into_iter().collect();
+    ensure!(
+        clusters.len() <= 1,
+        "Argo CD installs ingress-nginx in several clusters: {}; survey each cluster itself",
+        clusters.join(", ")
+    );
+    Ok(())
 }
 
 /// Whether a file has an Ingress or a controller that a renderer can change.

@@ -170,7 +170,7 @@ mod tests {
     const TARGET: &str = "external-dns.alpha.kubernetes.io/target";
 
     fn served(annotations: &Value) -> Value {
-        let propagated = json!({"type": "Propagated", "status": "True", "reason": "Propagated", "observedGeneration": 1});
+        let propagated = json!({"type": types::PROPAGATED, "status": "True", "reason": "Propagated", "observedGeneration": 1});
         json!({
             "metadata": {"generation": 1, "annotations": annotations},
             "spec": {"rules": [{"host": "shop.test"}]},
