@@ -616,3 +616,61 @@ fn migrate_warns_about_an_ingress_that_kustomize_can_restrict() {
     );
     assert!(warns());
 }
+
+#[test]
+fn the_health_check_of_ingress_nginx_is_not_copied() {
+    let annotations = json!({
+        "service.beta.kubernetes.io/azure-load-balancer-health-probe-request-path": "/healthz",
+        "load-balancer.hetzner.cloud/use-private-ip": "true",
+    });
+    let values = json!({"controller": {"service": {"annotations": annotations}}});
+    let (values, output) =
+        Folder::new(&[("nginx.yaml", &[release("ingress-nginx", &values)])]).survey();
+    let copied = &values["ingress"]["classes"][0]["service"]["annotations"];
+    assert_eq!(
+        *copied,
+        json!({"load-balancer.hetzner.cloud/use-private-ip": "true"})
+    );
+    assert!(output.stderr.contains("health check"), "{}", output.stderr);
+}
+
+#[test]
+fn a_named_target_port_and_each_mode_of_client_certificates_are_served() {
+    let mut service = app();
+    service["spec"]["ports"] = json!([{"port": 8080, "targetPort": "http"}]);
+    for (mode, is_required) in [("optional_no_ca", false), ("$unknown", true)] {
+        let annotations = json!({"auth-tls-secret": "apps/ca", "auth-tls-verify-client": mode});
+        let mut web = ingress("web", "nginx", &annotations);
+        web["spec"]["rules"][0]["http"]["paths"][0]["backend"]["service"]["port"] =
+            json!({"name": "http"});
+        let folder = Folder::new(&[("all.yaml", &[web, service.clone()])]);
+        let output = folder.run("migrate repo --default-certificate=apps/site");
+        assert!(
+            output.code == 0 && output.stdout.contains("port: 8080"),
+            "{}",
+            output.stderr
+        );
+        assert_eq!(
+            output.stdout.contains("AllowInsecureFallback"),
+            !is_required,
+            "{mode}"
+        );
+    }
+}
+
+#[test]
+fn check_examines_each_use_of_a_folder() {
+    let applications = ["a", "b"].map(|name| {
+        let spec = json!({"source": {"repoURL": "a", "path": "repo/web"}, "destination": {"namespace": name}});
+        json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": name}, "spec": spec})
+    });
+    let mut web = ingress("web", "nginx", &json!({"auth-type": "digest"}));
+    web["metadata"].as_object_mut().unwrap().remove("namespace");
+    let folder = Folder::new(&[("apps.yaml", &applications), ("web/web.yaml", &[web])]);
+    let output = folder.run("check . --render");
+    let text = output.stdout + &output.stderr;
+    assert!(
+        text.contains("Ingress a/web") && text.contains("Ingress b/web"),
+        "{text}"
+    );
+}

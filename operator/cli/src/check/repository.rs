@@ -68,7 +68,7 @@ pub(super) fn find(
 fn check(files: &[&File], loaded: &Loaded, assumed: &Objects, settings: &Settings) -> Findings {
     let mut manifests = Manifests::default();
     let mut objects: Vec<Object> = assumed.values().cloned().collect();
-    let mut seen = BTreeMap::new();
+    let (mut seen, mut names) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
     for file in files.iter().filter(|file| file.role != Role::Unrendered) {
         let written = operator_objects::manifest::parse(&file.text);
         let mut documents: Vec<Document> = Vec::new();
@@ -116,7 +116,17 @@ fn check(files: &[&File], loaded: &Loaded, assumed: &Objects, settings: &Setting
         } else {
             text_of(&documents)
         };
-        manifests.add_text(&file.shown, text);
+        // A chart can have several releases, and a file would replace an earlier one with its name.
+        let count = names
+            .entry(&file.shown)
+            .and_modify(|count| *count += 1)
+            .or_insert(1);
+        let number = if *count > 1 {
+            format!(" ({count})")
+        } else {
+            String::new()
+        };
+        manifests.add_text(&format!("{}{number}", file.shown), text);
     }
     let mut findings = problems::find(manifests, objects, settings);
     // Its variables can make it valid.

@@ -99,6 +99,10 @@ fn settings(service: &Document, class: &str, decisions: &mut Decisions) -> Value
         .map(|ip| format!("loadBalancerIP {ip}"))
         .into_iter()
         .collect();
+    let has_probe = probes_controller(service);
+    if has_probe {
+        decisions.ask(format!("the health check of {key} asks ingress-nginx itself, so its annotations are left out; the new load balancer gets its default check"));
+    }
     // Labels can select the pool of addresses.
     for field in ["annotations", "labels"] {
         let all = service.object["metadata"][field]
@@ -107,6 +111,7 @@ fn settings(service: &Document, class: &str, decisions: &mut Decisions) -> Value
             .flatten();
         let (own, copied): (Vec<_>, Vec<_>) = all
             .filter(|(name, _)| !is_of_tool(name) && !is_status(name))
+            .filter(|(name, _)| !(has_probe && is_of_health_check(name)))
             .partition(|(name, value)| {
                 field == "annotations" && names_load_balancer(name, &plain(value))
             });
@@ -169,6 +174,19 @@ fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mu
     }
 }
 
+/// Whether its load balancer probes the path or the port on which only ingress-nginx answers.
+fn probes_controller(service: &Document) -> bool {
+    let annotations = service.object["metadata"]["annotations"].as_object();
+    let mut all = annotations.into_iter().flatten();
+    all.any(|(name, value)| {
+        is_of_health_check(name) && ["/healthz", "10254"].contains(&plain(value).as_str())
+    })
+}
+
+fn is_of_health_check(name: &str) -> bool {
+    name.to_ascii_lowercase().contains("health")
+}
+
 /// Whether a controller of load balancers writes this annotation itself.
 fn is_status(name: &str) -> bool {
     #[rustfmt::skip] // a list
@@ -199,5 +217,6 @@ fn names_load_balancer(name: &str, value: &str) -> bool {
     let is_address = |text: &str| text.trim().parse::<std::net::IpAddr>().is_ok();
     let last = name.rsplit(['-', '.', '_']).next().unwrap_or_default();
     !SHARED.iter().any(|word| name.contains(word))
+        && value.parse::<bool>().is_err()
         && (OWN.contains(&last) || value.split(',').all(is_address))
 }

@@ -49,7 +49,7 @@ const ROWS: &[Row] = {
     ("auth-request-redirect", Changed, Nothing, "the header `X-Auth-Request-Redirect` of the call. Without the annotation, shards do not set it"),
     ("auth-response-headers auth-method enable-global-auth satisfy", Equal, Paths, "settings of the SecurityPolicy; the method must be GET"),
     ("auth-signin auth-signin-redirect-param", Changed, Nothing, "only browsers are redirected, and with their whole URL; oauth2-proxy needs the host in `--whitelist-domain`"),
-    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. With `on` and without an error page, the handshake fails instead of the request. With `optional`, an invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
+    ("auth-tls-secret auth-tls-verify-client auth-tls-verify-depth", Changed, Host, "`tls.frontend` of the Gateway. With `on` and without an error page, the handshake fails instead of the request. With `optional` and `optional_no_ca`, an invalid certificate counts as none. The depth of the chain and the expiry of `ca.crl` are not checked"),
     ("auth-tls-match-cn", Equal, Host, "an action that answers 403 for other subjects"),
     ("auth-tls-error-page", Equal, Nothing, "an action that redirects clients without a valid certificate to this URL, unless certificates are optional"),
     ("auth-tls-pass-certificate-to-upstream", Equal, Nothing, "backends get `ssl-client-cert`, and also `Client-Cert` (RFC 9440)"),

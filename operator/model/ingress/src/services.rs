@@ -83,11 +83,14 @@ impl<'a> Services<'a> {
                     && port["protocol"] != "UDP"
             }
         });
-        // ingress-nginx also accepts the number of a targetPort (`serviceEndpoints` in `controller.go`).
+        // ingress-nginx also accepts a targetPort (`serviceEndpoints` in `controller.go`).
+        let target = &wanted[if wanted_name.is_some() {
+            "name"
+        } else {
+            "number"
+        }];
         let has_target = |port: &&Value| {
-            wanted["number"].is_number()
-                && port["targetPort"] == wanted["number"]
-                && port["protocol"] != "UDP"
+            !target.is_null() && port["targetPort"] == *target && port["protocol"] != "UDP"
         };
         let known = known.or_else(|| ports.iter().find(has_target));
         let number = known.map_or(&wanted["number"], |port| &port["port"]);

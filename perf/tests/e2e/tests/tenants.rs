@@ -332,7 +332,8 @@ fn a_wildcard_ingress_gets_no_request_of_a_named_host() {
         let reused = clients.curl(&format!(
             "{version} https://any.shop.test -H 'Host: admin.shop.test'"
         ));
-        assert!(reused.contains(" 421"), "{reused}");
+        // The Host header selects the Ingress, so its own allowlist answers.
+        assert!(reused.contains(" 403"), "{reused}");
     }
     clients.wait_for("https://any.shop.test -H 'Host: a.b.shop.test'", " 421");
     assert_eq!(clients.curl("https://a.b.shop.test"), "");

@@ -7,7 +7,7 @@ use api_snapshot::Level;
 use crate::Options;
 use crate::annotations::Annotations;
 use crate::snippet::{Cases, Content, Piece, Snippet, Split, Text};
-use crate::values::{self, Parsed, Url, one_of};
+use crate::values::{self, Parsed, Url};
 
 /// How a host treats the certificates of clients.
 #[derive(Debug, PartialEq)]
@@ -25,7 +25,7 @@ impl ClientValidation {
     pub(super) fn read(annotations: &mut Annotations<'_>, options: &Options) -> Option<Self> {
         const MODE: &str = "auth-tls-verify-client";
         let namespace = annotations.namespace();
-        let mode = annotations.value(MODE, |text| one_of(text, &["on", "off", "optional"]));
+        let mode = annotations.value(MODE, |text| Ok(verification_mode(text)));
         let authority = annotations.value("auth-tls-secret", |text| {
             values::secret(
                 text,
@@ -76,6 +76,16 @@ impl ClientValidation {
             is_in_handshake,
             checks,
         })
+    }
+}
+
+/// As ingress-nginx, it takes an unknown value for `on`. With `optional_no_ca`, a certificate of
+/// another CA counts as none, so the backend admits fewer clients, and never more.
+fn verification_mode(text: &str) -> &'static str {
+    match text {
+        "off" => "off",
+        "optional" | "optional_no_ca" => "optional",
+        _ => "on",
     }
 }
 
