@@ -674,3 +674,48 @@ fn check_examines_each_use_of_a_folder() {
         "{text}"
     );
 }
+
+#[test]
+fn a_controller_on_the_host_network_keeps_the_client_ip() {
+    let values = json!({"controller": {"hostNetwork": "true", "service": {"type": "NodePort"}}});
+    let (values, output) =
+        Folder::new(&[("nginx.yaml", &[release("ingress-nginx", &values)])]).survey();
+    let service = &values["ingress"]["classes"][0]["service"];
+    assert_eq!(
+        service["externalTrafficPolicy"], "Local",
+        "{}",
+        output.stderr
+    );
+}
+
+#[test]
+fn a_manifest_does_not_hide_a_restriction_of_the_values() {
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "edge", "name": "ingress-nginx-controller"}});
+    let (_, output) = Folder::new(&[(
+        "all.yaml",
+        &[release("ingress-nginx", &with_allowlist()), map],
+    )])
+    .survey();
+    assert!(
+        output.code == 1 && output.stderr.contains("its manifest lacks"),
+        "{}",
+        output.stderr
+    );
+}
+
+#[test]
+fn the_default_of_nginx_for_the_verification_of_backends_is_no_loss() {
+    for (value, code) in [("off", 0), ("on", 1)] {
+        let web = ingress(
+            "web",
+            "nginx",
+            &json!({"server-snippet": format!("proxy_ssl_verify {value};")}),
+        );
+        assert_eq!(
+            Folder::new(&[("all.yaml", &[web, app()])])
+                .run("migrate repo")
+                .code,
+            code
+        );
+    }
+}

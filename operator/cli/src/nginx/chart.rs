@@ -328,6 +328,8 @@ fn checked(values: &Value) -> Result<Value, String> {
         match values.pointer_mut(pointer) {
             None | Some(Value::Bool(_)) => {}
             Some(switch @ Value::Null) => *switch = false.into(),
+            // A template takes the text "false" for true, which its author has hardly meant.
+            Some(switch) if *switch == "true" => *switch = true.into(),
             Some(_) => return Err(format!("{} is neither true nor false", name(pointer))),
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn service(
         || list(&controller.container["ports"]).any(|port| !port["hostPort"].is_null());
     if is_on_nodes {
         decisions.ask(format!(
-            "{workload} listens on the ports of its nodes, and shards do not; choose a type in the service of the class {}, and move the clients to it",
+            "{workload} listens on the ports of its nodes, and shards do not; choose a type in the service of the class {}, and move the clients to it. Allowlists need externalTrafficPolicy Local there, or they see the addresses of nodes",
             class.name
         ));
     }
@@ -66,7 +66,12 @@ pub(super) fn service(
         ));
     }
     examine_ports(controller, service, decisions);
-    Ok(settings(service, &class.name, decisions))
+    let mut settings = settings(service, &class.name, decisions);
+    // On the ports of a node, the controller has seen the client IP.
+    if is_on_nodes && is_exposed(service) {
+        settings["externalTrafficPolicy"] = "Local".into();
+    }
+    Ok(settings)
 }
 
 fn is_exposed(service: &Document) -> bool {

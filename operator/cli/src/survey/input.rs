@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::foreign::list_policies;
 use crate::input::variables::StandIns;
 use crate::input::{File, Invalid, Repository, Role, load};
-use crate::nginx::{Controller, Source, add_config_maps, releases};
+use crate::nginx::{Controller, Source, add_config_maps, address_limits, releases};
 use crate::objects::{list, plain, text};
 
 #[derive(Default)]
@@ -195,8 +195,20 @@ impl Input {
                     release.origin
                 ));
             }
-            for document in made.into_iter().filter(|own| !written.contains(&own.key())) {
-                self.add(document)?;
+            for document in made {
+                let key = document.key();
+                if !written.contains(&key) {
+                    self.add(document)?;
+                } else if self
+                    .documents
+                    .iter()
+                    .any(|own| own.key() == key && lacks_settings_of(own, &document))
+                {
+                    decisions.problem(format!(
+                        "{} gives {key} settings that its manifest lacks, and the survey has used the manifest; remove the one that is not deployed, or survey the cluster",
+                        release.origin
+                    ));
+                }
             }
         }
         Ok(())
@@ -220,6 +232,16 @@ impl Input {
         }
         Ok(())
     }
+}
+
+/// Whether a manifest lacks a setting that the Helm values give the same Service or ConfigMap.
+fn lacks_settings_of(manifest: &Document, of_values: &Document) -> bool {
+    let limits = address_limits(manifest);
+    let mut keys = of_values.object["data"].as_object().into_iter().flatten();
+    address_limits(of_values)
+        .iter()
+        .any(|limit| !limits.contains(limit))
+        || keys.any(|(key, _)| manifest.object["data"][key].is_null())
 }
 
 /// The controllers of several clusters would look like those of one, with one set of Ingresses.

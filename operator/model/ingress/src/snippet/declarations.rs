@@ -77,6 +77,8 @@ impl Snippet {
             ) if branch.is_none() => {}
             (["proxy_set_header", name, _], None, Block::ProxyLocation)
                 if name.eq_ignore_ascii_case("host") => {}
+            // That is the default of nginx.
+            (["proxy_ssl_verify" | "grpc_ssl_verify", "off"], None, _) => {}
             (["server"], Some(body), Block::Http) if only_answers_on_own_port(body) => {
                 self.omissions.push(
                     "a server on another port; if it redirects to HTTPS, set force-ssl-redirect"
