@@ -113,18 +113,23 @@ impl SpecHistory {
             .collect()
     }
 
-    /// The newest spec that a change has replaced or deleted, for each selected object. Cost: O(history).
-    pub fn last_replaced(
+    /// The specs that changes have replaced or deleted, for each selected object, the oldest change
+    /// first. Cost: O(history).
+    pub fn replaced(
         &self,
         selects: impl Fn(&ObjectKey) -> bool,
-    ) -> BTreeMap<&ObjectKey, &[u8]> {
+    ) -> BTreeMap<&ObjectKey, Vec<&[u8]>> {
         let all = self.changes.iter().map(|of_tenant| &of_tenant.change);
         let mut selected: Vec<_> = all.filter(|change| selects(&change.key)).collect();
         selected.sort_by_key(|change| change.revision);
-        let specs = selected
-            .into_iter()
-            .filter_map(|change| Some((&change.key, change.replaced.as_deref()?)));
-        specs.collect()
+        let mut specs = BTreeMap::<_, Vec<_>>::new();
+        for change in selected {
+            specs
+                .entry(&change.key)
+                .or_default()
+                .extend(change.replaced.as_deref());
+        }
+        specs
     }
 
     /// The revisions that have changed an object, each with whether the object was new. Cost: O(history).

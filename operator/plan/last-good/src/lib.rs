@@ -129,7 +129,9 @@ impl LastGood {
                 {
                     continue;
                 }
-                if let Ok(entry) = decode("entry", value) {
+                if let Ok(entry) = decode("entry", value)
+                    && unreadable.explains_rule(&route, &entry)
+                {
                     let rules = last_good.entries.entry(gateway.clone()).or_default();
                     targets.insert(PolicyTarget::Route(route.clone()));
                     rules.insert(GatewayEntryKey::Rule(route, rule), entry);

@@ -6,7 +6,7 @@ use api::ingress::DERIVED_GATEWAY_UID;
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey, RouteKey, TenantId,
 };
-use api_snapshot::{GatewayEntryKey, RoutingSnapshot, decode};
+use api_snapshot::{GatewayEntry, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_index::host_names::{gateway_name_in, host_id};
 use operator_index::{Index, Parent};
 use operator_ingress::WaitingHost;
@@ -109,6 +109,21 @@ impl<'a> Unreadable<'a> {
             }
             None => self.may_exist(&key.object()),
         }
+    }
+
+    /// For a route of [`Unreadable::includes_route`]: whether an unreadable object can be the reason
+    /// why the translation lacks a committed rule. A readable route that has left the listeners of
+    /// a Gateway must not stay there because of an unreadable ListenerSet.
+    pub(crate) fn explains_rule(&self, route: &RouteKey, rule: &GatewayEntry) -> bool {
+        let mut listeners = rule
+            .attachments()
+            .iter()
+            .flat_map(|attachment| &attachment.listeners);
+        self.index.indexed_route(route).is_none()
+            || listeners.any(|listener| match &listener.owner {
+                ListenerOwner::ListenerSet(set) => self.includes_listener_set(set),
+                ListenerOwner::Gateway => false,
+            })
     }
 
     /// Whether a route is that of a waiting Ingress, and a Gateway now has another address than the

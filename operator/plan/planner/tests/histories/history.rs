@@ -6,7 +6,10 @@ use std::rc::Rc;
 use api::condition::Reason;
 use api::rollout::can_be_held;
 use api::{GatewayKey, Kind, ObjectKey, Revision};
+use api_snapshot::GatewayEntry;
 use api_snapshot::backup::Backup;
+use api_snapshot::config::PolicyField;
+use operator_effects::Entries;
 use operator_objects::Unread;
 use operator_objects::spec::Event;
 use proptest::prelude::*;
@@ -175,6 +178,7 @@ impl History {
             is_pinned
                 || self.is_unread(Kind::ReferenceGrant)
                 || has_left_guest(request)
+                || self.is_closed_by_former_target(request)
                 || has_new_host_in_batch && request.host == INGRESS_HOST
         };
         self.expect_none(
@@ -183,6 +187,22 @@ impl History {
             "a request has lost its backend",
             step,
         );
+    }
+
+    /// Whether the live versions refuse a request because a policy keeps a target whose rule is
+    /// gone. The references are new installations, which have no former targets.
+    fn is_closed_by_former_target(&self, request: &Request) -> bool {
+        let gateway = GatewayKey::new("team", request.gateway);
+        let has_failed_policy = |entries: &Entries| {
+            entries.values().any(|entry| matches!(entry, GatewayEntry::Policy(policy) if policy.fields.contains(&PolicyField::Failed)))
+        };
+        matches!(self.shards[0][request], Answer::Refused(_))
+            && has_failed_policy(&self.leader.planner.translation().entries(&gateway))
+            && !self
+                .references
+                .state
+                .get(&gateway)
+                .is_some_and(has_failed_policy)
     }
 
     /// The requests that reach a backend, although the live objects refuse them, have no grant for it, or give their host to another tenant.

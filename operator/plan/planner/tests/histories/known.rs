@@ -832,3 +832,71 @@ fn a_guest_does_not_get_the_requests_of_a_dropped_rule_that_a_tenant_restricts()
         }),
     ]);
 }
+
+#[test]
+fn a_deleted_filter_counts_as_its_newest_version_although_an_older_one_is_pinned() {
+    let mut history = check(&[
+        Step::Apply(Manifest::Filter(FilterAction::LimitBody)),
+        Step::Apply(Manifest::Filter(FilterAction::Refuse)),
+    ]);
+    history.take(&history.deletion_of(api::Kind::RouteFilter));
+    history.take(&Step::Rollback {
+        steps: 2,
+        force: false,
+    });
+    history.take(&Step::Apply(route("b", &[("/", "v1", Extra::RouteFilter)])));
+}
+
+#[test]
+fn an_unknown_listener_set_keeps_no_rule_on_the_listener_of_a_gateway() {
+    let version = |name, parent, host, has_label| {
+        let rules = vec![Rule {
+            path: "/",
+            backend: "v1",
+            extra: Extra::None,
+        }];
+        Step::Apply(Manifest::Route(Route {
+            name,
+            parent,
+            host,
+            has_label,
+            rules,
+        }))
+    };
+    check(&[
+        version("a", "office", None, true),
+        policy("HTTPRoute/*", Field::BodyLimit),
+        on("own", "c"),
+        STAGED,
+        version("c", "office", Some("shop.test"), false),
+        Step::RestartWithUnread(0),
+        on("own", "c"),
+    ]);
+}
+
+#[test]
+fn a_former_target_without_its_rule_closes_a_staged_route() {
+    let in_batch = |name, target, field| {
+        Step::ApplyInBatch(Manifest::Policy(Policy {
+            name,
+            target,
+            field,
+        }))
+    };
+    let history = check(&[
+        plain("b", "/"),
+        STAGED,
+        on("office", "a"),
+        policy("HTTPRoute/a/r1", Field::Allowlist),
+        in_batch("p", "HTTPRoute/c", Field::Allowlist),
+        in_batch("q", "HTTPRoute/a", Field::Denylist),
+        Step::Rename(1, "a"),
+    ]);
+    assert!(
+        history
+            .shards
+            .iter()
+            .flatten()
+            .all(|(_, answer)| answer.backend().is_none())
+    );
+}

@@ -5,7 +5,7 @@
 //! | A request that the live objects answer in the shard never reaches a backend. A rule with a mistake counts as its author has meant it | a deleted RouteFilter counts as its last stored version, a broken one that restricts nothing as absent, and an unknown one as absent while a batch waits; a Rollback with `force`; while a batch waits, a request that reaches another backend than the restricted rule has |
 //! | No request reaches a backend whose ReferenceGrant is gone | |
 //! | No request for the host of a Tenant reaches the backend of another one | the tenant of the Gateway |
-//! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, unless the step edits listeners; while a ReferenceGrant is unread; a guest has served it, and has left it to a held route, or to a rule that has failed before; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it, also that of a dropped rule |
+//! | A request that the old and the new objects serve keeps a backend in between | while a Rollback or a failed stage pins objects, unless the step edits listeners; while a ReferenceGrant is unread; a guest has served it, and has left it to a held route, or to a rule that has failed before; the new host of an Ingress goes with the interrupted stage of its batch; a restriction may refuse it, also that of a dropped rule or of a former target |
 //! | A plan reports each request that gets another backend, and a loss for each one that is opened | it says "not known" |
 //!
 //! A rejected or unread object counts in its last valid version.

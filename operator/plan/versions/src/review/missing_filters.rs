@@ -9,6 +9,7 @@ use api_snapshot::RoutingSnapshot;
 use operator_index::Index;
 use operator_last_good::committed::{committed_spec, decode_stored};
 use operator_objects::spec::Object;
+use operator_objects::stored;
 use operator_translate::{MeantFilter, MissingFilter};
 
 use crate::holds::{Hold, Holds};
@@ -20,8 +21,8 @@ pub(super) struct KnownFilters<'a> {
     /// The objects of the live state and of the mixture.
     live: &'a Index,
     mixture: &'a Index,
-    /// The last version of each RouteFilter in the history.
-    replaced: OnceCell<BTreeMap<&'a ObjectKey, &'a [u8]>>,
+    /// The versions of each RouteFilter in the history.
+    replaced: OnceCell<BTreeMap<&'a ObjectKey, Vec<&'a [u8]>>>,
 }
 
 impl<'a> KnownFilters<'a> {
@@ -40,19 +41,11 @@ impl<'a> KnownFilters<'a> {
         }
     }
 
-    /// Cost: O(history) for the first filter that is not committed.
+    /// Cost: O(history) for the first filter.
     pub(super) fn meant_by(&self, missing: &MissingFilter) -> MeantFilter {
         let key = &missing.key;
-        let last = committed_spec(self.committed, key).or_else(|| {
-            let is_filter = |key: &ObjectKey| Kind::of(key) == Some(Kind::RouteFilter);
-            let history = self.committed.history();
-            let replaced = self
-                .replaced
-                .get_or_init(|| history.last_replaced(is_filter));
-            replaced.get(key).map(|spec| (*spec).into())
-        });
-        if let Some(Object::RouteFilter(last)) = last.and_then(|spec| decode_stored(key, &spec)) {
-            return MeantFilter::like(Some(&last));
+        if let Some(Object::RouteFilter(newest)) = self.newest_stored(key) {
+            return MeantFilter::like(Some(&newest));
         }
         // Only a name that has no known version can be a typo.
         if let Some(served) = missing.meant_in(self.mixture) {
@@ -65,5 +58,24 @@ impl<'a> KnownFilters<'a> {
             return MeantFilter::Harmless;
         }
         MeantFilter::Unknown
+    }
+
+    /// The version that the user has written last. A Rollback stores an older one after it.
+    fn newest_stored(&self, key: &ObjectKey) -> Option<Object> {
+        let is_filter = |key: &ObjectKey| Kind::of(key) == Some(Kind::RouteFilter);
+        let replaced = self
+            .replaced
+            .get_or_init(|| self.committed.history().replaced(is_filter));
+        let committed = committed_spec(self.committed, key);
+        let specs = replaced
+            .get(key)
+            .into_iter()
+            .flatten()
+            .copied()
+            .chain(committed.as_deref());
+        let newest = specs.max_by_key(|spec| {
+            stored::document(key, spec).map(|(_, origin)| (origin.created_at, origin.generation))
+        });
+        decode_stored(key, newest?)
     }
 }
