@@ -12,6 +12,7 @@ use api_admin::rollout::{StageReport, StageState};
 use api_snapshot::stage::Stage;
 use api_snapshot::{Delta, Fact, FactKey, RoutingSnapshot};
 use operator_last_good::committed::Spec;
+use operator_objects::spec::PolicyTargetRef;
 use operator_scaling::ShardReports;
 
 use self::trial::Canary;
@@ -370,6 +371,25 @@ impl Stages {
             let mut backends = trial.old_backends.values().flatten();
             if backends.any(|backend| backend.namespace == *namespace) {
                 trial.interrupt("the access to a backend has changed");
+            }
+        }
+    }
+
+    /// For the same reason, they would miss a policy that applies only to the replaced version of a
+    /// route, such as by its former labels.
+    pub(crate) fn interrupt_targets_of(&mut self, policy: &ObjectKey, targets: &[PolicyTargetRef]) {
+        for target in targets {
+            let named = target.key_in(&policy.namespace);
+            let is_target = |key: &ObjectKey| match target.selector {
+                Some(_) => key.namespace == named.namespace && key.kind == named.kind,
+                None => *key == named,
+            };
+            for trial in self
+                .running
+                .values_mut()
+                .filter(|trial| trial.objects().iter().any(is_target))
+            {
+                trial.interrupt(format!("{policy} has changed, and cannot wait"));
             }
         }
     }

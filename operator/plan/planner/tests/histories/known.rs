@@ -900,3 +900,48 @@ fn a_former_target_without_its_rule_closes_a_staged_route() {
             .all(|(_, answer)| answer.backend().is_none())
     );
 }
+
+#[test]
+fn a_policy_for_the_former_labels_of_a_staged_route_reaches_the_other_shards() {
+    let labelled = |name, extra| {
+        let rules = vec![Rule {
+            path: "/",
+            backend: "v1",
+            extra,
+        }];
+        Manifest::Route(Route {
+            name,
+            parent: "public",
+            host: None,
+            has_label: true,
+            rules,
+        })
+    };
+    let selecting = Manifest::Policy(Policy {
+        name: "p",
+        target: "HTTPRoute/*",
+        field: Field::Allowlist,
+    });
+    check(&[
+        Step::Apply(labelled("c", Extra::None)),
+        on("office", "a"),
+        STAGED,
+        on("office", "c"),
+        Step::Save(vec![labelled("a", Extra::BadExpression), selecting]),
+    ]);
+}
+
+#[test]
+fn a_listener_gets_the_waiting_version_of_a_filter_whose_served_one_it_cannot_run() {
+    check(&[
+        Step::Apply(Manifest::Filter(FilterAction::Feature(
+            crate::features::HEADER,
+        ))),
+        on("office", "a"),
+        Step::ApplyInBatch(Manifest::Filter(FilterAction::LimitBody)),
+        Step::Apply(Manifest::Office {
+            host: None,
+            has_filter: true,
+        }),
+    ]);
+}

@@ -78,6 +78,12 @@ impl Leader {
                     admitted.extend(Switch::to(&key, store.spec_to_commit(&key)).event());
                 }
             } else {
+                let targets = match &event {
+                    Event::Apply(object) => object.targets(),
+                    Event::Reject(rejected) => &rejected.policy.targets,
+                    Event::Delete(_) | Event::Forget(_) => &[],
+                };
+                self.stages.interrupt_targets_of(&key, targets);
                 admitted.push(event);
             }
             // A rejected edit reaches the index, but an earlier hold stays.

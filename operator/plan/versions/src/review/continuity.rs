@@ -241,6 +241,8 @@ impl Comparer<'_> {
                 live.rule != mixture.rule && routes.any(|route| route.object() == user)
             };
             let mut users = index.dependents(filter, None);
+            // A listener cannot run each filter that a rule can.
+            let fails = fails || self.is_filter_of_listener(filter, difference);
             !mixture.is_served() && users.any(|user| fails || may_select(user))
         });
         routes
