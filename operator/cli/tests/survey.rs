@@ -719,3 +719,15 @@ fn the_default_of_nginx_for_the_verification_of_backends_is_no_loss() {
         );
     }
 }
+
+#[test]
+fn passthrough_to_a_missing_service_is_only_a_missing_service() {
+    let web = ingress("web", "nginx", &json!({"ssl-passthrough": "true"}));
+    let output = Folder::new(&[("web.yaml", &[web])])
+        .run("check repo --set=ingress.exact=true,ingress.adopt={nginx},ingress.configMap=none");
+    let text = output.stdout + &output.stderr;
+    assert!(
+        text.contains("there is no Service app") && !text.contains("error:"),
+        "{text}"
+    );
+}

@@ -89,12 +89,16 @@ impl Input {
         decisions: &mut Decisions,
     ) -> anyhow::Result<Self> {
         let (_, read) = repository.read(&[], paths)?;
-        if let Some((name, error)) = read.failures.first_key_value() {
+        for (name, error) in &read.failures {
             let unread = read.unread.iter().find(|unread| unread.name == *name);
             let folder = unread.map_or(name, |unread| &unread.shown);
-            bail!(
+            let is_unrelated =
+                |files: &Vec<File>| !files.is_empty() && !files.iter().any(may_lead_to_ingress);
+            ensure!(
+                read.sources.get(name).is_some_and(is_unrelated),
                 "{folder} cannot be rendered, and may have Ingresses or a controller; survey the cluster, or only the other folders. A chart may need --values: {error}"
             );
+            decisions.ask(format!("{folder} cannot be rendered, so it is not examined; its own files name no Ingress, but a remote base can have one"));
         }
         let files: Vec<&File> = read.files().collect();
         if let Some(file) = files.iter().find(|file| needs_rendering(file)) {
@@ -279,6 +283,14 @@ fn ensure_one_cluster<'a>(objects: impl Iterator<Item = &'a Document>) -> anyhow
 fn needs_rendering(file: &File) -> bool {
     file.role != Role::Applied
         && (has_ingress(&file.text) || file.objects().any(|own| Controller::of(own).is_some()))
+}
+
+/// Whether a file mentions Ingresses or their controller, or can apply other folders.
+fn may_lead_to_ingress(file: &File) -> bool {
+    let text = file.text.to_ascii_lowercase();
+    ["ingress", "fluxcd.io/", "kind: application"]
+        .iter()
+        .any(|word| text.contains(word))
 }
 
 /// Whether an object of Flux or Argo CD applies a folder with settings of its own.

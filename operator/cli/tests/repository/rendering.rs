@@ -447,3 +447,28 @@ fn flux_leaves_the_variables_of_an_object_that_opts_out() {
         &["shop.test:80 loses its route"],
     );
 }
+
+#[test]
+fn a_folder_that_cannot_be_rendered_stops_a_survey_only_if_it_mentions_an_ingress() {
+    let release = object(
+        "helm.toolkit.fluxcd.io/v2",
+        "HelmRelease",
+        "ingress-nginx",
+        "spec: {chart: {spec: {chart: ingress-nginx}}}",
+    );
+    let patch = "resources: []\npatches: [{path: patch.yaml}]\n";
+    for (kind, code, message) in [
+        ("ConfigMap", 0, "so it is not examined"),
+        ("Ingress", 1, "may have Ingresses"),
+    ] {
+        let files = [
+            ("nginx.yaml", &*release),
+            ("tool/kustomization.yaml", patch),
+            ("tool/patch.yaml", &object("v1", kind, "absent", "")),
+        ];
+        let Some(repository) = Repository::new(&files).with(Counterpart::Kustomize) else {
+            return;
+        };
+        expect(repository.run("survey . --render"), code, &[message]);
+    }
+}

@@ -19,6 +19,7 @@ use crate::catalogue::Scope;
 use crate::config::Config;
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Pattern;
+use crate::reply::Reply;
 use crate::settings::{Annotated, ClientValidation};
 use crate::snippet::{Guard, NewTarget, Snippet};
 
@@ -369,7 +370,10 @@ impl<'a> Host<'a> {
         };
         let is_plain = |location: &Location<'_>| {
             location.pattern == Pattern::root()
-                && location.forward().is_some()
+                && matches!(
+                    location.target,
+                    Target::Forward(_) | Target::Reply(Reply::NoBackend(_))
+                )
                 && !location.source.paths.security.restricts()
                 && location.source.paths.snippet.answers.is_empty()
         };
@@ -387,10 +391,15 @@ impl<'a> Host<'a> {
                 .snippet
                 .is_none_or(|(_, snippet)| snippet.answers.is_empty())
             && !self.name.is_empty();
+        if self.is_passthrough {
+            // Without its Service, the path answers 503, and has its own finding.
+            self.is_passthrough = self.locations.iter().any(|location| {
+                location.pattern == Pattern::root() && location.forward().is_some()
+            });
+            return;
+        }
         let cause = "it needs a named host with only the path / and without restrictions";
-        if !self.is_passthrough
-            && lose(&by.ingress, "ssl-passthrough", cause, findings) == Scope::Host
-        {
+        if lose(&by.ingress, "ssl-passthrough", cause, findings) == Scope::Host {
             self.locations = vec![Location::refusing_all(self.owner())];
         }
     }

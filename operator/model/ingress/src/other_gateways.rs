@@ -3,7 +3,7 @@
 
 /// Parts of the domains of gateways and meshes. The first line has the general words.
 const GATEWAY_WORDS: &str = "gateway ingress proxy mesh \
-    ambassador apisix citrix consul contour f5.com higress istio kong kuadrant kuma linkerd nginx \
+    ambassador apisix citrix consul contour f5.com higress istio kong kuadrant kuma.io linkerd nginx \
     networking.gke.io route.openshift.io solo.io traefik tyk.io zalando.org";
 /// Words for a restriction of requests. Two adjacent words of a name also count as one.
 const RESTRICTION_WORDS: &str = "acl allow allowed allowlist auth authentication authn authorization \

@@ -109,7 +109,7 @@ impl<'a> Request<'a> {
         policy.map_or(Ok(()), |policy| policy.check_as_nginx(&parts))?;
         let named = policy.and_then(|of| of.forwarded_client(question.peer(), &parts.headers));
         let client = named.unwrap_or(question.peer());
-        let forwarded = ForwardedHeaders {
+        let mut forwarded = ForwardedHeaders {
             client: HeaderValue::try_from(client.to_string()).map_err(|_| Cause::BadRequest)?,
             port: port.public,
             is_https: question.is_tls,
@@ -127,7 +127,15 @@ impl<'a> Request<'a> {
             .filter(|_| is_trusted)
             .map(|id| id.to_owned());
         policy.inspect(|policy| policy.keep_original_headers(&mut parts.headers));
+        let trusts_origin = is_trusted && policy.is_some_and(|policy| policy.trusts_origin());
+        let of_proxy = trusts_origin.then(|| headers::of_trusted_proxy(&parts.headers));
+        if trusts_origin {
+            forwarded.take_scheme(&parts.headers);
+        }
         headers::sanitize_request(&mut parts, found, &forwarded, &authority);
+        if let Some(of_proxy) = of_proxy {
+            parts.headers.replace_from(&of_proxy);
+        }
         policy.inspect(|policy| {
             policy.add_nginx_headers(&mut parts.headers, forwarded.is_https, None);
         });

@@ -57,6 +57,31 @@ pub struct ForwardedHeaders {
     pub is_https: bool,
 }
 
+impl ForwardedHeaders {
+    /// Takes the scheme and the port from a trusted proxy, which may have terminated TLS.
+    pub fn take_scheme(&mut self, headers: &Headers) {
+        let last = |name| {
+            headers
+                .get_all(name)
+                .last()?
+                .to_str()
+                .ok()?
+                .rsplit(',')
+                .next()
+                .map(str::trim)
+        };
+        let (is_https, default_port) = match last(&X_FORWARDED_PROTO) {
+            Some("http") => (false, 80),
+            Some("https") => (true, 443),
+            _ => return,
+        };
+        self.is_https = is_https;
+        self.port = last(&X_FORWARDED_PORT)
+            .and_then(|port| port.parse().ok())
+            .unwrap_or(default_port);
+    }
+}
+
 static HTTP: HeaderValue = HeaderValue::from_static("http");
 static HTTPS: HeaderValue = HeaderValue::from_static("https");
 

@@ -272,3 +272,38 @@ fn the_config_map_decides_what_a_client_and_a_proxy_can_tell() {
         get().contains("x-version: second").then_some(())
     });
 }
+
+#[test]
+fn explain_takes_the_scheme_from_a_trusted_proxy_as_a_shard_does() {
+    let data = json!({"use-forwarded-headers": "true"});
+    let others = [
+        service("main"),
+        config_map("ingress-nginx-controller", &data),
+    ];
+    let shop = ingress(
+        "shop",
+        "a",
+        &["Prefix / main"],
+        &json!({"force-ssl-redirect": "true"}),
+    );
+    let served = Migrated::serve(Form::Original, &[shop], &others);
+    let url = format!("http://{}/", full_name("a"));
+    for (scheme, expected) in [("http", "308"), ("https", "200")] {
+        let header = format!("X-Forwarded-Proto: {scheme}");
+        let status =
+            output_of(
+                served
+                    .curl()
+                    .args(["-o/dev/null", "-w%{http_code}", "-H", &header, &url]),
+            );
+        let explained = served
+            .up
+            .shardway(&["explain", &url, "-H", &header])
+            .unwrap();
+        assert_eq!(
+            (&*status, explained.contains("308")),
+            (expected, expected == "308"),
+            "{explained}"
+        );
+    }
+}

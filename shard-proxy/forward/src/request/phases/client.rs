@@ -49,7 +49,7 @@ pub(super) fn sanitize(
     let trusts_origin = is_trusted && policy.trusts_origin();
     policy.keep_original_headers(&mut parts.headers);
     if trusts_origin {
-        take_scheme(&mut forwarded, &parts.headers);
+        forwarded.take_scheme(&parts.headers);
     }
     if let Some(span) = &mut record.span {
         let of_proxy = trusts_origin.then_some(&parts.headers);
@@ -146,27 +146,4 @@ fn random_id() -> Option<HeaderValue> {
     format!("{:032x}", u128::from_le_bytes(bytes))
         .try_into()
         .ok()
-}
-
-/// Takes the scheme and the port from a trusted proxy, which may have terminated TLS.
-fn take_scheme(forwarded: &mut ForwardedHeaders, headers: &Headers) {
-    let last = |name| {
-        headers
-            .get_all(name)
-            .last()?
-            .to_str()
-            .ok()?
-            .rsplit(',')
-            .next()
-            .map(str::trim)
-    };
-    let (is_https, default_port) = match last(&X_FORWARDED_PROTO) {
-        Some("http") => (false, 80),
-        Some("https") => (true, 443),
-        _ => return,
-    };
-    forwarded.is_https = is_https;
-    forwarded.port = last(&X_FORWARDED_PORT)
-        .and_then(|port| port.parse().ok())
-        .unwrap_or(default_port);
 }
