@@ -945,3 +945,17 @@ fn a_listener_gets_the_waiting_version_of_a_filter_whose_served_one_it_cannot_ru
         }),
     ]);
 }
+
+#[test]
+fn the_released_version_of_a_broken_route_outlasts_a_restart() {
+    check(&[
+        Step::Apply(route("a", &[("/", "v1", Extra::RouteFilter)])),
+        UNDO,
+        Step::Apply(Manifest::Filter(FilterAction::LimitBody)),
+        Step::Spoil(0),
+        STAGED,
+        Step::Release,
+        Step::Restart,
+        Step::Apply(Manifest::Filter(FilterAction::Refuse)),
+    ]);
+}

@@ -74,8 +74,12 @@ impl Leader {
             }
         }
         for key in unpinned {
+            // Only the pin has stored the last valid version of a broken object. If that version
+            // waited, a new leader would have its entries without its spec.
+            let is_broken = context.index.rejected(&key).is_some() || context.index.stands_in(&key);
             if let Some(live) = self.holds.release(&key)
-                && !self.update_hold(context, &key, live.spec.clone(), live.author.clone())
+                && (is_broken
+                    || !self.update_hold(context, &key, live.spec.clone(), live.author.clone()))
             {
                 switches.push(live);
             }
