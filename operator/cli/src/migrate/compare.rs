@@ -12,6 +12,9 @@ use http::{Request, Response};
 use hyper::body::{Bytes, Incoming};
 use operator_client::http1::{self, Stream};
 use operator_ingress::{Sample, Samples};
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
 use serde::Serialize;
 use serde_json::json;
 use tokio::net::TcpStream;
@@ -264,7 +267,7 @@ async fn ask(address: &Address, sample: &Sample, origin: &str) -> anyhow::Result
             .peer_certificates()
             .and_then(<[_]>::first)
             .context("no certificate")?;
-        answer.insert("certificate", blake3::hash(leaf).to_hex()[..12].to_owned());
+        answer.insert("certificate", certificate_label(leaf, &sample.host));
         Box::new(stream)
     } else {
         Box::new(stream)
@@ -323,6 +326,19 @@ async fn get(stream: Box<dyn Stream>, sample: &Sample) -> anyhow::Result<Respons
         .header("user-agent", backend::USER_AGENT)
         .body(http1::full(Bytes::new()))?;
     Ok(http1::send_once(stream, request).await?)
+}
+
+/// Each gateway has its own self-signed certificate for unknown hosts. No client that verifies names
+/// accepts either of them, so they count as equal.
+fn certificate_label(leaf: &CertificateDer<'_>, host: &str) -> String {
+    let parsed = ParsedCertificate::try_from(leaf)
+        .ok()
+        .zip(ServerName::try_from(host).ok());
+    if parsed.is_some_and(|(certificate, name)| verify_server_name(&certificate, &name).is_err()) {
+        "for other names".into()
+    } else {
+        blake3::hash(leaf).to_hex()[..12].to_owned()
+    }
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ log_format upstreaminfo '$remote_addr - $remote_user [$time_local] "$request" $s
   '$request_length $request_time [$proxy_upstream_name] [] $upstream_addr $upstream_response_length $upstream_response_time $upstream_status $request_id';
 access_log /tmp/access.log upstreaminfo; uninitialized_variable_warn off;
 client_body_temp_path /tmp/1; proxy_temp_path /tmp/2; fastcgi_temp_path /tmp/3; scgi_temp_path /tmp/4; uwsgi_temp_path /tmp/5;
-server { listen %d; set $proxy_upstream_name upstream-default-backend; return 404; }
+server { listen %d; listen %d ssl; %s set $proxy_upstream_name upstream-default-backend; return 404; }
 `
 )
 
@@ -131,7 +131,7 @@ set $url $scheme$uri; if ($url ~ "^http/(?!.well-known/acme-challenge)") { retur
 			}
 		}
 	}
-	config := fmt.Sprintf(head, *httpPort)
+	config := fmt.Sprintf(head, *httpPort, *httpsPort, fakeCertificate)
 	for _, host := range slices.Sorted(maps.Keys(servers)) {
 		config += fmt.Sprintf("server { listen %d; server_name %s;\n%s}\n", *httpPort, host, servers[host])
 	}
