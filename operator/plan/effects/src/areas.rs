@@ -340,7 +340,7 @@ fn is_exemption(entry: &GatewayEntry) -> bool {
 }
 
 /// All that decides which requests a rule gets, and which policies.
-fn selection(rule: &RuleSpec) -> impl PartialEq {
+pub(crate) fn selection(rule: &RuleSpec) -> impl PartialEq {
     let body = rule
         .filters
         .iter()

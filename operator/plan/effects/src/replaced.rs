@@ -12,7 +12,7 @@ use api::ingress::is_derived_name;
 use api_snapshot::config::ListenerSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 
-use crate::areas::{hosts, wider_hosts};
+use crate::areas::{hosts, selection, wider_hosts};
 use crate::side::{Action, action, answer};
 use crate::{Areas, SharedHost, State};
 
@@ -233,7 +233,7 @@ fn effect_of(rule: &GatewayEntry) -> RuleEffect {
 fn has_same_requests(old: Option<&GatewayEntry>, new: Option<&GatewayEntry>) -> bool {
     match (old, new) {
         (Some(GatewayEntry::Rule(old)), Some(GatewayEntry::Rule(new))) => {
-            (&old.matches, &old.attachments) == (&new.matches, &new.attachments)
+            selection(old) == selection(new)
         }
         (Some(old), Some(new)) => old.attachments() == new.attachments(),
         _ => false,

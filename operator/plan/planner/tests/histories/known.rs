@@ -959,3 +959,15 @@ fn the_released_version_of_a_broken_route_outlasts_a_restart() {
         Step::Apply(Manifest::Filter(FilterAction::Refuse)),
     ]);
 }
+
+#[test]
+fn a_new_condition_on_the_body_does_not_leave_requests_to_a_waiting_route() {
+    const BODY: &str = r#"{"bodyMatch": {"contentTypes": ["text/plain"], "conditions": [{"from": "Text", "value": "a"}]}}"#;
+    let filter = |spec| Step::Apply(Manifest::Filter(FilterAction::Feature(spec)));
+    check(&[
+        filter(crate::features::HEADER),
+        Step::ApplyInBatch(route("b", &[("/", "v1", Extra::None)])),
+        Step::Apply(route("a", &[("/", "v1", Extra::RouteFilter)])),
+        filter(BODY),
+    ]);
+}
