@@ -455,6 +455,19 @@ impl Neighbourhood {
                     .map(|name| Kind::Tenant.object("", name)),
             );
         }
+        // A policy leaves its former targets on each side where its own ones exist.
+        if let Object::RequestPolicy(policy) = object {
+            let mut targets = policy.targets.iter().take(policy.own_target_count);
+            if targets.any(|target| {
+                target.selector.is_some() || self.replaced.contains(&target.key_in(own))
+            }) {
+                let former = policy
+                    .former()
+                    .iter()
+                    .flat_map(|target| index.objects_of(own, target));
+                needed.extend(former.take(self.objects_max + 1).map(target_key));
+            }
+        }
         let mut referred = Vec::new();
         for reference in object.references() {
             let in_own = |kind: Kind, namespace: &Option<String>, name: &str| {

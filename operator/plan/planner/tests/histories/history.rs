@@ -189,20 +189,40 @@ impl History {
         );
     }
 
-    /// Whether the live versions refuse a request because a policy keeps a target whose rule is
-    /// gone. The references are new installations, which have no former targets.
+    /// Whether the live versions refuse a request because a policy keeps a former target. The
+    /// references are new installations, which have no former targets.
     fn is_closed_by_former_target(&self, request: &Request) -> bool {
         let gateway = GatewayKey::new("team", request.gateway);
         let has_failed_policy = |entries: &Entries| {
             entries.values().any(|entry| matches!(entry, GatewayEntry::Policy(policy) if policy.fields.contains(&PolicyField::Failed)))
         };
-        matches!(self.shards[0][request], Answer::Refused(_))
-            && has_failed_policy(&self.leader.planner.translation().entries(&gateway))
-            && !self
-                .references
-                .state
-                .get(&gateway)
-                .is_some_and(has_failed_policy)
+        let planner = &self.leader.planner;
+        let is_held = |key: ObjectKey| {
+            planner
+                .versions()
+                .holds()
+                .held_objects()
+                .any(|(held, _)| *held == key)
+        };
+        let index = planner.index();
+        let lacks_live_target = |key: &ObjectKey| {
+            let policy = index.request_policy(key).unwrap();
+            let mut own = policy.targets.iter().take(policy.own_target_count);
+            !own.any(|target| is_held(target.key_in(&key.namespace)))
+        };
+        match self.shards[0][request] {
+            Answer::Refused(_) => {
+                has_failed_policy(&planner.translation().entries(&gateway))
+                    && !self
+                        .references
+                        .state
+                        .get(&gateway)
+                        .is_some_and(has_failed_policy)
+            }
+            // A dropped rule with a restriction fails. No hold may be the reason for that target.
+            Answer::Failed => index.policies_with_former_targets().any(lacks_live_target),
+            Answer::Backend(_) | Answer::Unserved => false,
+        }
     }
 
     /// The requests that reach a backend, although the live objects refuse them, have no grant for it, or give their host to another tenant.

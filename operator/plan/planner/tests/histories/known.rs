@@ -971,3 +971,52 @@ fn a_new_condition_on_the_body_does_not_leave_requests_to_a_waiting_route() {
         filter(BODY),
     ]);
 }
+
+#[test]
+fn a_former_target_does_not_fail_requests_while_the_new_target_waits() {
+    let rules = vec![Rule {
+        path: "/",
+        backend: "v1",
+        extra: Extra::BadExpression,
+    }];
+    let labelled = Route {
+        name: "c",
+        parent: "public",
+        host: None,
+        has_label: true,
+        rules,
+    };
+    check(&[
+        policy("HTTPRoute/*", Field::Allowlist),
+        Step::ApplyInBatch(route("a", &[("/", "v1", Extra::None)])),
+        policy("HTTPRoute/a", Field::Denylist),
+        plain("b", "/"),
+        Step::Apply(Manifest::Route(labelled)),
+    ]);
+}
+
+#[test]
+fn a_former_target_does_not_fail_the_requests_of_a_guest_while_the_new_target_waits() {
+    let rules = vec![Rule {
+        path: "/",
+        backend: "v1",
+        extra: Extra::BadExpression,
+    }];
+    let former = Route {
+        name: "c",
+        parent: "public",
+        host: Some("shop.test"),
+        has_label: false,
+        rules,
+    };
+    check(&[
+        Step::Apply(Manifest::Guest {
+            host: Some("*.test"),
+            path: "/",
+        }),
+        policy("HTTPRoute/c", Field::Allowlist),
+        Step::ApplyInBatch(route("a", &[("/", "v1", Extra::None)])),
+        policy("HTTPRoute/a", Field::Denylist),
+        Step::Apply(Manifest::Route(former)),
+    ]);
+}

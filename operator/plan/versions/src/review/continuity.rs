@@ -245,9 +245,23 @@ impl Comparer<'_> {
             let fails = fails || self.is_filter_of_listener(filter, difference);
             !mixture.is_served() && users.any(|user| fails || may_select(user))
         });
+        // While the new target of a policy waits, a former one has its restrictions, and can fail.
+        let has_former_target = |key: &ObjectKey| {
+            let kinds = Kind::REQUEST_POLICIES.into_iter();
+            let mut policies = kinds.flat_map(|kind| index.all_policies_of(kind, key.clone()));
+            policies.any(|policy| {
+                index
+                    .request_policy(&policy)
+                    .is_some_and(|policy| !policy.former().is_empty())
+            })
+        };
+        let awaited = group
+            .iter()
+            .filter(|key| failing.is_some() && has_former_target(key));
         routes
             .map(|route| route.object().source())
             .chain(filters)
+            .chain(awaited.cloned())
             .collect()
     }
 }
