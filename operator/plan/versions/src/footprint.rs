@@ -109,14 +109,11 @@ impl Footprint {
         // A policy also restricts the requests of a dropped rule of its route, which any held route
         // of that Gateway can have.
         let targets = footprint.references.iter().filter_map(RouteKey::of);
-        let parents = targets
-            .filter_map(|route| translation.route_status(&route))
-            .flat_map(|status| &status.parents);
-        let incomplete = parents.filter(|parent| {
-            !is_true(&parent.conditions, types::ACCEPTED)
-                || is_true(&parent.conditions, types::PARTIALLY_INVALID)
-        });
-        gateways.extend(incomplete.map(|parent| parent.gateway.clone()));
+        gateways.extend(
+            targets
+                .flat_map(|route| gateways_without_all_rules(context, &route))
+                .cloned(),
+        );
         footprint
             .references
             .extend(gateways.iter().map(gateway_object));
@@ -281,6 +278,23 @@ impl Footprints {
         }
         self.all.extend(new.map(|new| (key.clone(), new)));
     }
+}
+
+/// The Gateways that refuse a route, or drop some of its rules.
+pub(crate) fn gateways_without_all_rules<'a>(
+    context: Context<'a>,
+    route: &RouteKey,
+) -> impl Iterator<Item = &'a GatewayKey> + use<'a> {
+    let parents = context
+        .translation
+        .route_status(route)
+        .into_iter()
+        .flat_map(|status| &status.parents);
+    let incomplete = parents.filter(|parent| {
+        !is_true(&parent.conditions, types::ACCEPTED)
+            || is_true(&parent.conditions, types::PARTIALLY_INVALID)
+    });
+    incomplete.map(|parent| &parent.gateway)
 }
 
 /// The empty host stands for a rule without a host, and for a default backend without rules.

@@ -1020,3 +1020,20 @@ fn a_former_target_does_not_fail_the_requests_of_a_guest_while_the_new_target_wa
         Step::Apply(Manifest::Route(former)),
     ]);
 }
+
+#[test]
+fn the_end_of_a_rule_without_entries_uncovers_the_restriction_of_a_pinned_filter() {
+    for hiding in [
+        Step::Apply(route("a", &[("/", "v1", Extra::BadExpression)])),
+        Step::ApplyInBatch(route("a", &[("/", "v1", Extra::None)])),
+    ] {
+        let mut history = check(&[
+            hiding,
+            Step::Apply(Manifest::Filter(FilterAction::LimitBody)),
+            Step::Apply(Manifest::Filter(FilterAction::Refuse)),
+            UNDO,
+            Step::Apply(route("c", &[("/", "v1", Extra::RouteFilter)])),
+        ]);
+        history.take(&history.deletion_of(api::Kind::HttpRoute));
+    }
+}

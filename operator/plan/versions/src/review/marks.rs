@@ -14,6 +14,7 @@ use super::assessment::active_entries;
 use super::revivals::committed_without_rules;
 use super::{Occasion, Review};
 use crate::context::Context;
+use crate::footprint::gateways_without_all_rules;
 use crate::holds::{Hold, Holds};
 use crate::update::Update;
 
@@ -30,6 +31,23 @@ impl Review {
             Event::Reject(rejected) => &rejected.policy.targets,
             Event::Delete(_) | Event::Forget(_) => &[],
         };
+        // A dropped rule has no entry, but hides other rules in the live state until it ends.
+        for gateway in RouteKey::of(key)
+            .iter()
+            .flat_map(|route| gateways_without_all_rules(context, route))
+        {
+            self.mark_overlapping(context, gateway, &Areas::everything());
+        }
+        // So does the live version of a held route. `subjects` adds the other held routes.
+        if let Some(areas) = self
+            .footprints
+            .get(key)
+            .map(|footprint| footprint.areas.clone())
+        {
+            for gateway in self.footprints.gateways_of(key) {
+                self.mark_through_routes(context, &gateway, &areas);
+            }
+        }
         let namespace = Kind::Namespace.object("", &key.namespace);
         let old = context
             .index
@@ -210,7 +228,12 @@ impl Review {
         let near = near.filter(|(_, footprint)| {
             footprint.areas.is_empty() || areas.overlaps(&footprint.areas)
         });
-        // A policy or a RouteFilter has the requests of its routes, on whichever Gateway.
+        self.marked.extend(near.map(|(key, _)| key.clone()));
+        self.mark_through_routes(context, gateway, areas);
+    }
+
+    /// A policy or a RouteFilter has the requests of its routes, on whichever Gateway.
+    fn mark_through_routes(&mut self, context: Context<'_>, gateway: &GatewayKey, areas: &Areas) {
         let through_routes = self.footprints.without_areas().filter(|(key, footprint)| {
             footprint.routes(context, key).any(|route| {
                 let mut rules = context.translation.rules_of_route(gateway, &route);
@@ -218,7 +241,7 @@ impl Review {
             })
         });
         self.marked
-            .extend(near.chain(through_routes).map(|(key, _)| key.clone()));
+            .extend(through_routes.map(|(key, _)| key.clone()));
     }
 
     /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address.
