@@ -1037,3 +1037,33 @@ fn the_end_of_a_rule_without_entries_uncovers_the_restriction_of_a_pinned_filter
         history.take(&history.deletion_of(api::Kind::HttpRoute));
     }
 }
+
+#[test]
+fn a_route_that_was_created_again_keeps_its_age_while_its_predecessor_is_pinned() {
+    let mut history = check(&[
+        plain("c", "/admin"),
+        Step::Apply(Manifest::Guest {
+            host: None,
+            path: "/",
+        }),
+    ]);
+    history.take(&history.deletion_of(api::Kind::HttpRoute));
+    for step in [
+        plain("c", "/"),
+        Step::Rollback {
+            steps: 2,
+            force: true,
+        },
+        Step::Restart,
+        Step::Release,
+    ] {
+        history.take(&step);
+    }
+    assert_eq!(
+        history.shards[1]
+            .values()
+            .filter(|answer| answer.backend() == Some("guest"))
+            .count(),
+        30
+    );
+}

@@ -9,7 +9,6 @@ use api_snapshot::RoutingSnapshot;
 use operator_index::Index;
 use operator_last_good::committed::{committed_spec, decode_stored};
 use operator_objects::spec::Object;
-use operator_objects::stored;
 use operator_translate::{MeantFilter, MissingFilter};
 
 use crate::holds::{Hold, Holds};
@@ -73,9 +72,7 @@ impl<'a> KnownFilters<'a> {
             .flatten()
             .copied()
             .chain(committed.as_deref());
-        let newest = specs.max_by_key(|spec| {
-            stored::document(key, spec).map(|(_, origin)| (origin.created_at, origin.generation))
-        });
-        decode_stored(key, newest?)
+        let versions = specs.filter_map(|spec| decode_stored(key, spec));
+        versions.max_by_key(|version| (version.meta().created_at, version.meta().generation))
     }
 }

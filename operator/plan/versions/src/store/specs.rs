@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{Kind, ObjectKey};
-use api_snapshot::{FactKey, Level, Op, RoutingSnapshot, SpecSet, decode, encode};
+use api_snapshot::{Fact, FactKey, Level, Op, RoutingSnapshot, SpecSet, decode, encode};
 use operator_index::{Dirty, Index};
-use operator_last_good::committed::decode_stored;
+use operator_last_good::committed::{committed_fact, decode_stored};
 use operator_objects::Unread;
 use operator_objects::spec::{Event, Object, PolicyTargetRef};
 use operator_objects::stored::{self, Identity, StoredTarget};
@@ -191,7 +191,10 @@ impl Specs {
             let is_rejected = index.rejected(&key).is_some();
             let is_missing = own.is_none() && !self.omitted.contains(&key);
             let found = match own {
-                Some(own) => self.replacement_for_own(&key, &own, bytes, is_rejected),
+                Some(own) => {
+                    let of_pin = live_spec_in_pin(committed, &key);
+                    self.replacement_for_own(&key, &own, (bytes, of_pin.as_deref()), is_rejected)
+                }
                 None if is_rejected && !api::mutation::Mutation::ForgetLastValid.is_active() => {
                     read(&key, bytes)
                 }
@@ -245,7 +248,7 @@ impl Specs {
         &mut self,
         key: &ObjectKey,
         own: &Arc<[u8]>,
-        committed: &Arc<[u8]>,
+        (committed, of_pin): (&Arc<[u8]>, Option<&[u8]>),
         is_rejected: bool,
     ) -> Option<Version> {
         let (own_generation, own_identity) = stored::summary(own)?;
@@ -253,6 +256,10 @@ impl Specs {
         if is_rejected && generation > own_generation {
             return read(key, committed);
         }
+        // A pinned version can be of an object that was deleted and created again.
+        let identity = of_pin
+            .and_then(stored::summary)
+            .map_or(identity, |(_, live)| live);
         // Each replica with a folder assigns its own. A change would rewrite the rules, end sessions, and decide conflicts differently.
         let identity =
             identity.filter(|identity| own_identity.is_some_and(|own| own != *identity))?;
@@ -363,6 +370,14 @@ impl Specs {
 
 /// An object and its stored spec.
 type Version = (Object, Option<Arc<[u8]>>);
+
+/// The live version that the last leader has stored with the pin of an object.
+fn live_spec_in_pin(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Vec<u8>> {
+    match committed_fact(committed, &FactKey::Pin(key.clone()))? {
+        Fact::Pin(_, live) => live?.bytes,
+        _ => None,
+    }
+}
 
 /// The Secret from which a fact was made.
 fn secret_of(fact: FactKey) -> Option<ObjectKey> {
