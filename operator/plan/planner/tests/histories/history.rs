@@ -146,10 +146,12 @@ impl History {
         }
         let is_served = |answers: &Answers, request: &Request| answers[request].backend().is_some();
         let lost = self.shards[1].iter().filter(|(request, answer)| {
-            matches!(answer, Answer::Unserved | Answer::Failed)
-                && [&earlier, &before.written, &self.references.written]
-                    .iter()
-                    .all(|answers| is_served(answers, request))
+            matches!(
+                answer,
+                Answer::Unserved | Answer::NoBackend | Answer::Failed
+            ) && [&earlier, &before.written, &self.references.written]
+                .iter()
+                .all(|answers| is_served(answers, request))
         });
         let edits_listeners = matches!(
             step,
@@ -172,7 +174,8 @@ impl History {
             !edits_listeners
                 && earlier[request].backend() == Some("guest")
                 && (self.references.written[request].backend() != Some("guest")
-                    || edits_guest && self.shards[1][request] == Answer::Failed)
+                    || edits_guest
+                        && matches!(self.shards[1][request], Answer::Failed | Answer::NoBackend))
         };
         let is_excepted = |request: &Request| {
             is_pinned
@@ -221,7 +224,7 @@ impl History {
             }
             // A dropped rule with a restriction fails. No hold may be the reason for that target.
             Answer::Failed => index.policies_with_former_targets().any(lacks_live_target),
-            Answer::Backend(_) | Answer::Unserved => false,
+            Answer::Backend(_) | Answer::NoBackend | Answer::Unserved => false,
         }
     }
 
@@ -250,7 +253,7 @@ impl History {
             let is_closed = match expected {
                 Answer::Refused(guarded) => !has_batch || guarded.as_deref() == Some(backend),
                 Answer::Failed => true,
-                Answer::Backend(_) | Answer::Unserved => lacks_unknown_filter,
+                Answer::Backend(_) | Answer::NoBackend | Answer::Unserved => lacks_unknown_filter,
             };
             let is_refused = is_closed && !self.is_forced;
             let is_foreign = backend == "guest" && request.host == OWNED_HOST;

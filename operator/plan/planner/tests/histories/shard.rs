@@ -36,7 +36,9 @@ pub(crate) enum Answer {
     Refused(Option<String>),
     /// A filter cannot run.
     Failed,
-    /// It has no route, or no valid backend.
+    /// Its rule has no valid backend.
+    NoBackend,
+    /// It has no route.
     Unserved,
 }
 
@@ -179,7 +181,8 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
             Flow::Next if rule.is_some_and(|rule| rule.backends.is_empty()) => {
                 return Answer::Refused(None);
             }
-            Flow::Next => return backend.map_or(Answer::Unserved, Answer::Backend),
+            Flow::Next if rule.is_none() => return Answer::Unserved,
+            Flow::Next => return backend.map_or(Answer::NoBackend, Answer::Backend),
             Flow::Need(Need::Process(processor)) if !processor.spec.is_enforced() => {
                 run.pass(steps);
             }
