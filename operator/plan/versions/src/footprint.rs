@@ -59,6 +59,15 @@ impl Footprint {
             Version::of(served.as_deref()),
         );
         let mut footprint = Self::of_specs(key, &live, &served);
+        if Kind::of(key) == Some(Kind::RouteFilter) {
+            // On a listener, it affects the requests of all routes.
+            let has_listeners = |user: &ObjectKey| {
+                matches!(Kind::of(user), Some(Kind::Gateway | Kind::ListenerSet))
+            };
+            footprint
+                .references
+                .extend(index.dependents(key, None).filter(has_listeners));
+        }
         let of_sets = footprint.of_kind(Kind::ListenerSet).filter_map(|set| {
             index.gateway_of(&Parent::ListenerSet(ListenerSetKey::new(
                 &set.namespace,

@@ -1067,3 +1067,32 @@ fn a_route_that_was_created_again_keeps_its_age_while_its_predecessor_is_pinned(
         30
     );
 }
+
+#[test]
+fn a_canary_does_not_get_a_route_without_the_waiting_restriction_of_its_listener() {
+    const CLOSING: &str = r#"{"actions": [{"when": [{"value": "${path}", "pattern": "/admin/x"}], "respond": {"statusCode": 404}}]}"#;
+    let rules = vec![Rule {
+        path: "/",
+        backend: "v1",
+        extra: Extra::None,
+    }];
+    let new = Route {
+        name: "b",
+        parent: "office",
+        host: None,
+        has_label: false,
+        rules,
+    };
+    check(&[
+        Step::Apply(Manifest::Office {
+            host: None,
+            has_filter: true,
+        }),
+        STAGED,
+        Step::Apply(Manifest::Filter(FilterAction::LimitBody)),
+        Step::Save(vec![
+            Manifest::Route(new),
+            Manifest::Filter(FilterAction::Feature(CLOSING)),
+        ]),
+    ]);
+}
