@@ -173,16 +173,33 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
             .map_or(&[], |policies| &policies.steps),
         own: rule.map_or(&[], |rule| &rule.steps),
     };
+    let policies = Steps { own: &[], ..steps };
+    match run(steps, &mut parts.clone(), request) {
+        // It stands for a dropped rule with a restriction.
+        None if rule.is_some_and(|rule| rule.backends.is_empty()) => Answer::Refused(None),
+        None if rule.is_none() => Answer::Unserved,
+        None => backend.map_or(Answer::NoBackend, Answer::Backend),
+        // A broken policy is a restriction like any other.
+        Some(Stop::Fails) if run(policies, &mut parts, request) != Some(Stop::Fails) => {
+            Answer::Failed
+        }
+        Some(Stop::Fails | Stop::Refuses) => Answer::Refused(backend),
+    }
+}
+
+/// Why a request does not pass its steps.
+#[derive(PartialEq, Eq)]
+enum Stop {
+    Fails,
+    Refuses,
+}
+
+fn run(steps: Steps<'_, BackendKey>, parts: &mut Parts, request: Request) -> Option<Stop> {
     let (mut path, mut run, mut hooks) = (FilteredPath::default(), Run::default(), None);
-    let mut head = RequestHead::new(&mut parts, &mut path, [192, 0, 2, 1].into(), None);
+    let mut head = RequestHead::new(parts, &mut path, [192, 0, 2, 1].into(), None);
     loop {
         match run.advance(steps, &mut head, &mut hooks) {
-            // It stands for a dropped rule with a restriction.
-            Flow::Next if rule.is_some_and(|rule| rule.backends.is_empty()) => {
-                return Answer::Refused(None);
-            }
-            Flow::Next if rule.is_none() => return Answer::Unserved,
-            Flow::Next => return backend.map_or(Answer::NoBackend, Answer::Backend),
+            Flow::Next => return None,
             Flow::Need(Need::Process(processor)) if !processor.spec.is_enforced() => {
                 run.pass(steps);
             }
@@ -190,8 +207,8 @@ fn answer(table: &SubTable<BackendKey>, request: Request) -> Answer {
                 run.pass(steps);
             }
             Flow::Need(Need::Session) => run.pass(steps),
-            Flow::Respond(Reply::Refuse(Cause::FilterFailed, _)) => return Answer::Failed,
-            Flow::Need(_) | Flow::Respond(_) => return Answer::Refused(backend),
+            Flow::Respond(Reply::Refuse(Cause::FilterFailed, _)) => return Some(Stop::Fails),
+            Flow::Need(_) | Flow::Respond(_) => return Some(Stop::Refuses),
         }
     }
 }
