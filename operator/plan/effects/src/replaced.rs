@@ -22,6 +22,8 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 const ENTRIES_MAX: usize = 1000;
 /// The newest commits with other listeners whose earlier states are restored.
 const LISTENER_CHANGES_MAX: usize = 4;
+/// The same for rules: the two halves of a move.
+const RULE_CHANGES_MAX: usize = 2;
 
 /// The recent changes of entries that can cost requests their route or their backend.
 #[derive(Debug, Default)]
@@ -134,26 +136,37 @@ impl ReplacedEntries {
     }
 
     /// The states that preceded `served`: one with all replaced rules, and one before each of the
-    /// last changes of listeners. Only the Gateways of the `live` state count, and only the commits
+    /// last changes of listeners and rules. Only the Gateways of the `live` state count, and only the commits
     /// `after` the one with this number.
     pub fn earlier_states(&self, served: &State, live: &State, after: u64) -> Vec<State> {
         let is_listener = |old: &Replaced| matches!(old.key, GatewayEntryKey::Listener(_));
         let all = self.all.iter().filter(|old| old.commit > after);
-        let commits: BTreeSet<u64> = all
-            .clone()
-            .filter(|old| is_listener(old) && live.contains_key(&old.gateway))
-            .map(|old| old.commit)
-            .collect();
-        let before_listeners = commits
-            .iter()
+        let commits = |of_listeners: bool| -> BTreeSet<u64> {
+            let own = all
+                .clone()
+                .filter(|old| is_listener(old) == of_listeners && live.contains_key(&old.gateway));
+            own.map(|old| old.commit).collect()
+        };
+        let mut firsts: BTreeSet<u64> = commits(true)
+            .into_iter()
             .rev()
             .take(LISTENER_CHANGES_MAX)
-            .map(|first| {
-                let undone = self.all.iter().rev().take_while(|old| old.commit >= *first);
-                restore(undone, served, live)
-            });
+            .collect();
+        // The old version of a rule can have fewer requests than the one that has replaced it. The
+        // state with all replaced rules stands for the oldest commit.
+        firsts.extend(
+            commits(false)
+                .into_iter()
+                .skip(1)
+                .rev()
+                .take(RULE_CHANGES_MAX),
+        );
+        let before_commits = firsts.into_iter().rev().map(|first| {
+            let undone = self.all.iter().rev().take_while(|old| old.commit >= first);
+            restore(undone, served, live)
+        });
         let rules = all.filter(|old| !is_listener(old));
-        let states = before_listeners.chain([restore(rules, served, live)]);
+        let states = before_commits.chain([restore(rules, served, live)]);
         states.flatten().collect()
     }
 }

@@ -1096,3 +1096,28 @@ fn a_canary_does_not_get_a_route_without_the_waiting_restriction_of_its_listener
         ]),
     ]);
 }
+
+#[test]
+fn a_route_that_leaves_its_batch_takes_its_waiting_filter_along() {
+    let on_office = |name, path, extra| {
+        let rules = vec![Rule {
+            path,
+            backend: "v1",
+            extra,
+        }];
+        Manifest::Route(Route {
+            name,
+            parent: "office",
+            host: None,
+            has_label: false,
+            rules,
+        })
+    };
+    check(&[
+        Step::Apply(on_office("b", "=/admin/x", Extra::None)),
+        Step::ApplyInBatch(Manifest::Filter(FilterAction::LimitBody)),
+        Step::ApplyInBatch(route("a", &[("/", "v1", Extra::BadExpression)])),
+        Step::Apply(on_office("b", "/", Extra::None)),
+        Step::ApplyInBatch(on_office("c", "/billing", Extra::RouteFilter)),
+    ]);
+}
