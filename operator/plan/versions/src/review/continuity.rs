@@ -251,7 +251,7 @@ impl Comparer<'_> {
             let mut policies = kinds.flat_map(|kind| index.all_policies_of(kind, key.clone()));
             policies.any(|policy| {
                 index
-                    .request_policy(&policy)
+                    .request_policy(policy)
                     .is_some_and(|policy| !policy.former().is_empty())
             })
         };
