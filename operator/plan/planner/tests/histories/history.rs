@@ -166,10 +166,12 @@ impl History {
                 .committed
                 .gateway(&GatewayKey::new("team", INGRESS_HOST))
                 .is_none();
-        let edits_guest = step
-            .manifests()
-            .iter()
-            .any(|manifest| matches!(manifest, Manifest::Guest { .. }));
+        let edits_guest = step.manifests().iter().any(|manifest| {
+            matches!(
+                manifest,
+                Manifest::Guest { .. } | Manifest::GuestListener(_)
+            )
+        });
         let has_left_guest = |request: &Request| {
             !edits_listeners
                 && earlier[request].backend() == Some("guest")
