@@ -37,18 +37,24 @@ pub(crate) fn plain(name: &'static str, path: &'static str) -> Step {
     Step::Apply(route(name, &[(path, "v1", Extra::None)]))
 }
 
-pub(crate) fn on(parent: &'static str, name: &'static str) -> Step {
-    let rules = vec![Rule {
-        path: "/",
-        backend: "v1",
-        extra: Extra::None,
-    }];
-    Step::Apply(Manifest::Route(Route {
+fn route_with_one_rule(name: &'static str, path: &'static str, extra: Extra) -> Route {
+    Route {
         name,
-        parent,
+        parent: "public",
         host: None,
         has_label: false,
-        rules,
+        rules: vec![Rule {
+            path,
+            backend: "v1",
+            extra,
+        }],
+    }
+}
+
+pub(crate) fn on(parent: &'static str, name: &'static str) -> Step {
+    Step::Apply(Manifest::Route(Route {
+        parent,
+        ..route_with_one_rule(name, "/", Extra::None)
     }))
 }
 
@@ -974,17 +980,9 @@ fn a_new_condition_on_the_body_does_not_leave_requests_to_a_waiting_route() {
 
 #[test]
 fn a_former_target_does_not_fail_requests_while_the_new_target_waits() {
-    let rules = vec![Rule {
-        path: "/",
-        backend: "v1",
-        extra: Extra::BadExpression,
-    }];
     let labelled = Route {
-        name: "c",
-        parent: "public",
-        host: None,
         has_label: true,
-        rules,
+        ..route_with_one_rule("c", "/", Extra::BadExpression)
     };
     check(&[
         policy("HTTPRoute/*", Field::Allowlist),
@@ -997,17 +995,9 @@ fn a_former_target_does_not_fail_requests_while_the_new_target_waits() {
 
 #[test]
 fn a_former_target_does_not_fail_the_requests_of_a_guest_while_the_new_target_waits() {
-    let rules = vec![Rule {
-        path: "/",
-        backend: "v1",
-        extra: Extra::BadExpression,
-    }];
     let former = Route {
-        name: "c",
-        parent: "public",
         host: Some("shop.test"),
-        has_label: false,
-        rules,
+        ..route_with_one_rule("c", "/", Extra::BadExpression)
     };
     check(&[
         Step::Apply(Manifest::Guest {
@@ -1071,17 +1061,9 @@ fn a_route_that_was_created_again_keeps_its_age_while_its_predecessor_is_pinned(
 #[test]
 fn a_canary_does_not_get_a_route_without_the_waiting_restriction_of_its_listener() {
     const CLOSING: &str = r#"{"actions": [{"when": [{"value": "${path}", "pattern": "/admin/x"}], "respond": {"statusCode": 404}}]}"#;
-    let rules = vec![Rule {
-        path: "/",
-        backend: "v1",
-        extra: Extra::None,
-    }];
     let new = Route {
-        name: "b",
         parent: "office",
-        host: None,
-        has_label: false,
-        rules,
+        ..route_with_one_rule("b", "/", Extra::None)
     };
     check(&[
         Step::Apply(Manifest::Office {
@@ -1100,17 +1082,9 @@ fn a_canary_does_not_get_a_route_without_the_waiting_restriction_of_its_listener
 #[test]
 fn a_route_that_leaves_its_batch_takes_its_waiting_filter_along() {
     let on_office = |name, path, extra| {
-        let rules = vec![Rule {
-            path,
-            backend: "v1",
-            extra,
-        }];
         Manifest::Route(Route {
-            name,
             parent: "office",
-            host: None,
-            has_label: false,
-            rules,
+            ..route_with_one_rule(name, path, extra)
         })
     };
     check(&[
