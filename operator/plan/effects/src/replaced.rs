@@ -22,7 +22,7 @@ const AGE_MAX: Duration = Duration::from_secs(60);
 const ENTRIES_MAX: usize = 1000;
 /// The newest commits with other listeners whose earlier states are restored.
 const LISTENER_CHANGES_MAX: usize = 4;
-/// The same for rules: the two halves of a move.
+/// The newest commits with other rules whose earlier states are restored. A move has two commits.
 const RULE_CHANGES_MAX: usize = 2;
 
 /// The recent changes of entries that can cost requests their route or their backend.

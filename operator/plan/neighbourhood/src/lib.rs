@@ -455,7 +455,7 @@ impl Neighbourhood {
                     .map(|name| Kind::Tenant.object("", name)),
             );
         }
-        // A policy leaves its former targets on each side where its own ones exist.
+        // A policy drops its former targets in each state in which its current targets exist.
         if let Object::RequestPolicy(policy) = object {
             let mut targets = policy.targets.iter().take(policy.own_target_count);
             if targets.any(|target| {

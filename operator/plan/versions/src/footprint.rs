@@ -60,7 +60,7 @@ impl Footprint {
         );
         let mut footprint = Self::of_specs(key, &live, &served);
         if Kind::of(key) == Some(Kind::RouteFilter) {
-            // On a listener, it affects the requests of all routes.
+            // A filter on a listener affects the requests of all routes of that listener.
             let has_listeners = |user: &ObjectKey| {
                 matches!(Kind::of(user), Some(Kind::Gateway | Kind::ListenerSet))
             };

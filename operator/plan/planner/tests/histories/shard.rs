@@ -36,9 +36,9 @@ pub(crate) enum Answer {
     Refused(Option<String>),
     /// A filter cannot run.
     Failed,
-    /// Its rule has no valid backend.
+    /// The request's rule has no valid backend.
     NoBackend,
-    /// It has no route.
+    /// The request has no route.
     Unserved,
 }
 

@@ -38,7 +38,7 @@ impl Review {
         {
             self.mark_overlapping(context, gateway, &Areas::everything());
         }
-        // So does the live version of a held route. `subjects` adds the other held routes.
+        // The live version of a held route also hides rules. `subjects` adds the other held routes.
         if let Some(areas) = self
             .footprints
             .get(key)
