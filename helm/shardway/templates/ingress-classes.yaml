@@ -13,12 +13,24 @@
 {{- fail (printf "%s needs a Gateway in namespace %s; add it to the value namespaces" $key $.Release.Namespace) }}
 {{- end }}
 {{- $poolClass := ternary $.Values.gatewayClass.name "" (eq (.pool | default $.Values.pool.name) $.Values.pool.name) }}
+{{- $ofPool := $.Values.pool.service }}
 {{- range $.Values.pools }}
-{{- if eq .name ($class.pool | default "") }}{{ $poolClass = .gatewayClass | default (printf "%s-%s" $.Values.gatewayClass.name .name) }}{{ end }}
+{{- if eq .name ($class.pool | default "") }}{{ $ofPool = .service }}{{ $poolClass = .gatewayClass | default (printf "%s-%s" $.Values.gatewayClass.name .name) }}{{ end }}
 {{- end }}
 {{- if not $poolClass }}{{ fail (printf "%s.pool: no pool has the name %s; add it to the value pools" $key .pool) }}{{ end }}
 {{- $front := printf "shared-%s" .name }}
 {{- with .service }}
+{{- /* A Service inherits these from its pool, and each can make a load balancer public. */}}
+{{- $inherited := list }}
+{{- range $field := tuple "annotations" "labels" }}
+{{- range $name, $_ := get ($ofPool | default dict) $field | default dict }}
+{{- if not (hasKey (get $class.service $field | default dict) $name) }}{{ $inherited = append $inherited (printf "%s[%s]" $field $name) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if and ($ofPool).loadBalancerClass (not .loadBalancerClass) (eq (.type | default "LoadBalancer") "LoadBalancer") }}{{ $inherited = append $inherited "loadBalancerClass" }}{{ end }}
+{{- if $inherited }}
+{{- fail (printf "%s.service would inherit %s from its pool, which can make an internal address public; write there the value that the class %s needs, or give it another pool" $key (join ", " $inherited) $class.name) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap

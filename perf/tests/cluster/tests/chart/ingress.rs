@@ -60,6 +60,31 @@ fn each_class_gets_its_own_address_in_its_pool() {
 }
 
 #[test]
+fn a_class_with_its_own_service_inherits_nothing_that_can_make_it_public() {
+    let Some(helm) = helm() else { return };
+    let class = "ingress.classes[0].name=a,ingress.classes[0].configMap=none,ingress.classes[0].service.type=LoadBalancer";
+    for (field, named) in [
+        ("annotations.scheme", "annotations[scheme]"),
+        ("labels.network", "labels[network]"),
+        ("loadBalancerClass", "loadBalancerClass"),
+    ] {
+        let main = format!("{class},pool.service.{field}=public");
+        let other = "pools[0].name=other,ingress.classes[0].pool=other";
+        for values in [
+            main.clone(),
+            format!("{class},{other},pools[0].service.{field}=public"),
+        ] {
+            let errors = stderr(&template(&helm, &[&values]));
+            assert!(errors.contains(&format!("inherit {named} ")), "{errors}");
+        }
+        for fix in [other, &format!("ingress.classes[0].service.{field}=inner")] {
+            let output = template(&helm, &[&format!("{main},{fix}")]);
+            assert!(output.status.success(), "{fix}: {}", stderr(&output));
+        }
+    }
+}
+
+#[test]
 fn a_mistake_in_a_class_stops_the_installation() {
     let Some(helm) = helm() else { return };
     let class = "ingress.classes[0].name=a,ingress.classes[0].configMap=none";
