@@ -18,7 +18,7 @@ use operator_objects::{Document, ManifestError, manifest};
 use operator_source::Manifests;
 use serde_json::Value;
 
-pub(crate) use self::controller::{Controller, address_limits, is_of_tool};
+pub(crate) use self::controller::{Controller, address_limits, is_of_tool, is_true};
 pub(crate) use self::releases::{Release, releases};
 use crate::cluster::Cluster;
 

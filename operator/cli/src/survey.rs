@@ -15,6 +15,10 @@ mod classes;
 mod flags;
 mod hosts;
 mod input;
+mod removal;
+mod secrets;
+#[cfg(test)]
+mod tests;
 
 use std::path::PathBuf;
 
@@ -28,6 +32,7 @@ use serde_json::{Value, json};
 use self::classes::Class;
 use self::hosts::Needs;
 use self::input::Input;
+use self::secrets::SharedSecrets;
 use crate::cluster::Cluster;
 use crate::foreign::warnings_for_conversion;
 use crate::input::Repository;
@@ -116,6 +121,7 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
         "the input has no Deployment, DaemonSet or Helm values of ingress-nginx; add them, follow Flux or Argo CD with --render, or survey the cluster. A file of values may need nginx in its name"
     );
     let (mut entries, mut found, mut needs) = (Vec::new(), Vec::new(), Needs::default());
+    let mut secrets = SharedSecrets::default();
     let classes = classes::assign(&controllers, input, decisions);
     for class in &classes {
         let controller = class.controller;
@@ -137,6 +143,8 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
         flags::examine(class, decisions);
         let service = address::service(class, input, decisions)?;
         let proxy_protocol = needs.add(class, config_map, &input.documents, decisions);
+        secrets.add(class, config_map, decisions);
+        removal::examine(class, config_map, &input.documents, decisions);
         let map = config_map.map(|map| format!("{}/{}", map.namespace, map.name));
         entries.push(json!({
             "name": class.name,
@@ -166,8 +174,8 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
             "exact": true,
             "sharedHosts": true,
             "authorizers": needs.authorizers,
-            "passwordSecrets": needs.password_secrets,
-            "clientAuthorities": needs.client_authorities,
+            "passwordSecrets": secrets.passwords,
+            "clientAuthorities": secrets.client_authorities,
             "classes": entries,
         },
     });

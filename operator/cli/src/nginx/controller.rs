@@ -67,16 +67,28 @@ impl<'a> Controller<'a> {
         &self.workload.object["spec"]["template"]["spec"]
     }
 
+    /// Whether the tag of its image shows at least the version 1.`minor`. `None` without such a tag,
+    /// as for Helm values.
+    pub(crate) fn is_at_least(&self, minor: u32) -> Option<bool> {
+        let image = self.container["image"].as_str()?.split('@').next()?;
+        let (_, tag) = image.rsplit('/').next()?.split_once(':')?;
+        let mut numbers = tag
+            .trim_start_matches(|letter: char| !letter.is_ascii_digit())
+            .split('.');
+        let mut next = || numbers.next()?.parse::<u32>().ok();
+        // Some vendors give their images versions of their own.
+        let major = next().filter(|major| *major <= 1)?;
+        Some((major, next()?) >= (1, minor))
+    }
+
     /// `None` if the flag is missing or empty.
     pub(crate) fn flag(&self, name: &str) -> Option<&str> {
         let value = self.flags.get(name).map(String::as_str);
         value.filter(|value| !value.is_empty())
     }
 
-    /// Reads a flag as `strconv.ParseBool` of Go does.
     pub(crate) fn is_on(&self, name: &str) -> bool {
-        let value = self.flag(name).unwrap_or_default();
-        matches!(value, "1" | "t" | "T" | "true" | "TRUE" | "True")
+        self.flag(name).is_some_and(is_true)
     }
 
     pub(crate) fn config_map(&self) -> Option<ObjectKey> {
@@ -127,13 +139,20 @@ impl<'a> Controller<'a> {
 
     /// What the controller speaks on the target of a port of a Service: `http` or `https`.
     pub(crate) fn scheme_of(&self, port: &Value) -> Option<&'static str> {
-        let target = plain(port.get("targetPort").unwrap_or(&port["port"]));
+        let target = port.get("targetPort").unwrap_or(&port["port"]);
+        let named = list(&self.container["ports"]).find(|own| own["name"] == *target);
+        let number = plain(named.map_or(target, |own| &own["containerPort"]));
         let schemes = [("http", "80"), ("https", "443")].into_iter();
         let mut matching = schemes.filter(|(scheme, default)| {
-            target == *scheme || target == self.flag(&format!("{scheme}-port")).unwrap_or(default)
+            *target == *scheme || number == self.flag(&format!("{scheme}-port")).unwrap_or(default)
         });
         matching.next().map(|(scheme, _)| scheme)
     }
+}
+
+/// Reads a flag or a key as `strconv.ParseBool` of Go does.
+pub(crate) fn is_true(value: &str) -> bool {
+    matches!(value, "1" | "t" | "T" | "true" | "TRUE" | "True")
 }
 
 /// If an object is a Service of ingress-nginx: the settings that decide which clients reach it, or

@@ -160,12 +160,14 @@ fn taker_of_classless(
 /// The class that the API server gives to each new Ingress without one. A cluster has done that already.
 fn default_class(input: &Input) -> Option<&str> {
     let mut all = input.documents.iter().filter(|_| !input.is_complete);
-    let default = all.find(|class| {
-        let annotations = &class.object["metadata"]["annotations"];
-        Kind::IngressClass.is(&class.group, &class.kind)
-            && annotations["ingressclass.kubernetes.io/is-default-class"] == "true"
-    });
+    let default = all.find(|class| is_default_class(class));
     default.map(|class| class.name.as_str())
+}
+
+pub(super) fn is_default_class(class: &Document) -> bool {
+    let annotations = &class.object["metadata"]["annotations"];
+    Kind::IngressClass.is(&class.group, &class.kind)
+        && annotations["ingressclass.kubernetes.io/is-default-class"] == "true"
 }
 
 /// For each class, the positions of the controllers that serve it.

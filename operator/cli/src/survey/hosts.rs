@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::Kind;
-use api::ingress::ANNOTATION_PREFIX;
 use operator_ingress::{Conversion, Finding, Options, Verdict, convert, is_ingress};
 use operator_objects::Document;
 use serde_json::Value;
@@ -16,8 +15,6 @@ use crate::objects::{list, plain};
 #[derive(Default)]
 pub(super) struct Needs {
     pub(super) authorizers: BTreeSet<String>,
-    pub(super) password_secrets: BTreeSet<String>,
-    pub(super) client_authorities: BTreeSet<String>,
     pub(super) has_external_names: bool,
 }
 
@@ -51,12 +48,7 @@ impl Needs {
         report_losses(&conversion, decisions);
         self.add_authorizers(&conversion);
         self.has_external_names |= has_external_names(&conversion, &documents);
-        for ingress in &class.ingresses {
-            self.password_secrets
-                .extend(of_other_namespace(ingress, "auth-secret"));
-            self.client_authorities
-                .extend(of_other_namespace(ingress, "auth-tls-secret"));
-        }
+        report_claimed_addresses(class, &conversion, decisions);
         config_map.map_or(Value::Null, operator_ingress::proxy_protocol)
     }
 
@@ -109,6 +101,28 @@ fn report_losses(conversion: &Conversion, decisions: &mut Decisions) {
     }
 }
 
+/// With the PROXY protocol, ingress-nginx before 1.13 takes no client IP from a header. The
+/// conversion follows later versions.
+fn report_claimed_addresses(class: &Class<'_>, conversion: &Conversion, decisions: &mut Decisions) {
+    let specs = || {
+        let objects = conversion.objects.iter();
+        objects.map(|object| &object.document.object["spec"])
+    };
+    let trusts_all = specs().any(|spec| {
+        !spec["proxyProtocol"].is_null()
+            && list(&spec["clientIP"]["trustedCIDRs"]).any(|range| plain(range).ends_with("/0"))
+    });
+    if trusts_all && class.controller.is_at_least(13) != Some(true) {
+        decisions.add(
+            specs().any(|spec| !spec["clientIPs"].is_null()),
+            format!(
+                "{} has use-proxy-protocol and use-forwarded-headers, so shards let each client choose its IP with a header, which ingress-nginx before 1.13 does not; list only your proxies in proxy-real-ip-cidr, or remove use-forwarded-headers",
+                class.controller.workload.key()
+            ),
+        );
+    }
+}
+
 /// Whether a backend or an authorizer is a DNS name.
 fn has_external_names(conversion: &Conversion, documents: &[Document]) -> bool {
     let generated = conversion.objects.iter().map(|own| &own.document);
@@ -129,13 +143,4 @@ fn has_external_names(conversion: &Conversion, documents: &[Document]) -> bool {
                 external.contains(&(namespace, backend["name"].as_str().unwrap_or_default()))
             })
     })
-}
-
-fn of_other_namespace(ingress: &Document, annotation: &str) -> Option<String> {
-    let annotations = &ingress.object["metadata"]["annotations"];
-    let text = annotations[format!("{ANNOTATION_PREFIX}{annotation}")]
-        .as_str()?
-        .trim();
-    let (namespace, _) = text.split_once('/')?;
-    (namespace != ingress.namespace).then(|| text.to_owned())
 }
