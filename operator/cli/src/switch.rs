@@ -8,6 +8,7 @@
 //! - The way back needs only the API server.
 
 mod hosts;
+mod reach;
 mod target;
 
 use std::time::{Duration, Instant};
@@ -19,6 +20,7 @@ use operator_write::SEGMENT;
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};
 
+use self::reach::ClusterIps;
 use self::target::{Change, Destination, Readiness};
 use crate::client::Client;
 use crate::cluster::Cluster;
@@ -162,14 +164,18 @@ impl Switch {
                 Err(error) => Some(format!("{error:#}")),
             };
             match waiting {
-                None => return self.decide(ingresses),
+                None => return self.decide(ingresses, &cluster_ips(cluster).await),
                 Some(reason) if Instant::now() >= end => bail!("nothing was changed: {reason}"),
                 Some(_) => tokio::time::sleep(PAUSE).await,
             }
         }
     }
 
-    fn decide(&self, mut ingresses: Objects) -> anyhow::Result<Vec<Change>> {
+    fn decide(
+        &self,
+        mut ingresses: Objects,
+        cluster_ips: &ClusterIps,
+    ) -> anyhow::Result<Vec<Change>> {
         let (mut changes, mut errors) = (Vec::new(), 0);
         let is_skipped = |_: &Id, ingress: &mut Value| {
             matches!(target::readiness(ingress), Readiness::OtherClass)
@@ -186,8 +192,9 @@ impl Switch {
                 Readiness::OtherClass => continue,
                 Readiness::Served {
                     addresses,
-                    problems,
+                    mut problems,
                 } => {
+                    problems.extend(cluster_ips.other_clients(ingress, &addresses));
                     changes.push(Change::to_shardway(id, ingress, addresses));
                     problems
                 }
@@ -235,6 +242,19 @@ async fn all_ingresses(cluster: &Cluster) -> anyhow::Result<Objects> {
     let mut ingresses = cluster.lists().list(&query).await?.objects;
     ingresses.retain(|_, ingress| !hosts::published_by(ingress).is_empty());
     Ok(ingresses)
+}
+
+async fn cluster_ips(cluster: &Cluster) -> ClusterIps {
+    match cluster.documents("", "Service", "/api/v1/services?").await {
+        Ok(services) => ClusterIps::of(&services),
+        Err(error) => {
+            let warning = format!(
+                "check that the new address is not a cluster IP; the Services cannot be listed: {error:#}"
+            );
+            report(&line("warning:", &warning));
+            ClusterIps::default()
+        }
+    }
 }
 
 async fn add_statuses(client: &Client, ingresses: &mut Objects) -> anyhow::Result<()> {

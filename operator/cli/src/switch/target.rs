@@ -152,10 +152,12 @@ fn target_names() -> impl Iterator<Item = String> {
         .map(|prefix| format!("{prefix}target"))
 }
 
-/// The name and the value of a target annotation that `switch` has not set.
+/// The name and the value of a target annotation that `switch` has not set. A target would hide
+/// `target-from`, so that counts too.
 fn user_target(ingress: &Value) -> Option<(String, String)> {
     let annotations = &ingress["metadata"]["annotations"];
-    let mut targets = target_names().filter_map(|name| Some((annotations.get(&name)?, name)));
+    let names = target_names().chain(target_names().map(|name| name + "-from"));
+    let mut targets = names.filter_map(|name| Some((annotations.get(&name)?, name)));
     let (target, name) =
         targets.find(|(target, _)| **target != annotations[SWITCHED_ANNOTATION])?;
     Some((name, text(target)))
@@ -205,6 +207,8 @@ mod tests {
         let id = Id::new(Kind::Ingress.into(), "shop", "web");
         let own = served(&json!({TARGET: "tunnel.test"}));
         assert!(matches!(readiness(&own), Readiness::Impossible(_)));
+        let indirect = served(&json!({"external-dns.kubernetes.io/target-from": "services/cdn#"}));
+        assert!(matches!(readiness(&indirect), Readiness::Impossible(_)));
 
         let mut annotations = Change::to_shardway(&id, &own, "192.0.2.9".into()).annotations;
         assert!(matches!(
