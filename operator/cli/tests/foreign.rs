@@ -155,6 +155,22 @@ fn a_network_policy_must_admit_shards() {
 }
 
 #[test]
+#[rustfmt::skip] // a table
+fn a_network_policy_must_admit_shards_to_authorizers_too() {
+    let closed = object("networking.k8s.io/NetworkPolicy", "podSelector: {matchLabels: {app: login}}");
+    let login = "---\n{apiVersion: v1, kind: Service, metadata: {name: login}, spec: {selector: {app: login}, ports: [{port: 80}]}}\n";
+    let annotated = |annotation: &str| INGRESS.replace("labels: {tier: staff}", &format!("annotations: {{nginx.ingress.kubernetes.io/{annotation}}}"));
+    let filter = "{type: ExternalAuth, externalAuth: {protocol: HTTP, http: {}, backendRef: {name: login, port: 80}}}";
+    for user in [
+        annotated("auth-url: 'http://login.default.svc.cluster.local:80/check'"),
+        annotated("default-backend: login"),
+        ROUTE.replace("rules: [{", &format!("rules: [{{filters: [{filter}], ")),
+    ] {
+        assert_warning(&format!("{user}{login}{closed}"), "does not admit shards to its backend Service default/login");
+    }
+}
+
+#[test]
 fn an_annotation_of_another_gateway_is_a_warning_until_it_is_accepted() {
     for (input, name) in [
         (INGRESS, "nginx.org/basic-auth-secret"),

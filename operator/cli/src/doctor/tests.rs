@@ -76,6 +76,18 @@ fn the_old_default_of_external_auth_is_a_warning_with_its_objects() {
     );
 }
 
+#[test]
+fn several_adopted_classes_on_one_address_are_a_warning() {
+    let mut facts = healthy();
+    installed(&mut facts).info = Ok(json!({"mergedIngressClasses": ["external", "internal"]}));
+    let findings = json!(super::upgrade::settings(&facts));
+    assert_eq!(findings[0]["level"], "warning");
+    assert!(
+        findings.to_string().contains("external, internal have one"),
+        "{findings}"
+    );
+}
+
 fn installed(facts: &mut Facts) -> &mut Installation {
     facts.installation.as_mut().unwrap()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::ingress::ANNOTATION_PREFIX;
 use api::{Kind, ObjectKey};
 use operator_objects::Document;
 use serde_json::Value;
@@ -50,7 +51,7 @@ impl<'a> Inventory<'a> {
             (Self::default(), BTreeMap::new(), BTreeMap::new());
         for (key, object) in objects {
             if is_served(&key, object) {
-                for service in services_of(&key, &object["spec"]) {
+                for service in services_of(&key, object) {
                     users.entry(service).or_insert_with(|| key.clone());
                 }
                 inventory.entry(&key).served.push(Entry { key, object });
@@ -144,9 +145,17 @@ impl Backend<'_> {
     }
 }
 
-/// The Services of a route or an Ingress.
-fn services_of(key: &ObjectKey, spec: &Value) -> Vec<ObjectKey> {
-    let of_routes = list(&spec["rules"]).flat_map(|rule| list(&rule["backendRefs"]));
+/// The Services that shards call for a route or an Ingress.
+fn services_of(key: &ObjectKey, object: &Value) -> Vec<ObjectKey> {
+    let spec = &object["spec"];
+    let of_rules = || list(&spec["rules"]).flat_map(|rule| list(&rule["backendRefs"]));
+    let filters = list(&spec["rules"])
+        .chain(of_rules())
+        .flat_map(|owner| list(&owner["filters"]));
+    let of_filters = filters.flat_map(|filter| {
+        ["externalAuth", "requestMirror"].map(|field| &filter[field]["backendRef"])
+    });
+    let of_routes = of_rules().chain(of_filters);
     let paths = list(&spec["rules"]).flat_map(|rule| list(&rule["http"]["paths"]));
     let of_ingresses = paths
         .map(|path| &path["backend"])
@@ -162,5 +171,21 @@ fn services_of(key: &ObjectKey, spec: &Value) -> Vec<ObjectKey> {
             let namespace = reference["namespace"].as_str().unwrap_or(&key.namespace);
             Some(Kind::Service.object(namespace, reference["name"].as_str()?))
         })
+        .chain(annotated_services(key, &object["metadata"]["annotations"]))
         .collect()
+}
+
+/// The authorizer of an Ingress, and the Service with its error pages.
+fn annotated_services(key: &ObjectKey, annotations: &Value) -> impl Iterator<Item = ObjectKey> {
+    let annotation = |name: &str| annotations[format!("{ANNOTATION_PREFIX}{name}")].as_str();
+    let authorizer = annotation("auth-url").and_then(|url| {
+        let host = url.split_once("://")?.1.split(['/', ':', '?']).next()?;
+        match host.split('.').collect::<Vec<_>>()[..] {
+            [name, namespace, "svc", ..] => Some(Kind::Service.object(namespace, name)),
+            _ => None,
+        }
+    });
+    let pages =
+        annotation("default-backend").map(|name| Kind::Service.object(&key.namespace, name.trim()));
+    [authorizer, pages].into_iter().flatten()
 }
