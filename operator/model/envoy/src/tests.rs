@@ -298,6 +298,30 @@ fn a_backend_with_a_hostname_becomes_an_xbackend_with_its_tls_settings() {
 
 #[test]
 #[rustfmt::skip] // a table
+fn the_tls_of_a_backend_is_converted_if_it_has_only_a_ca_and_a_name() {
+    for (tls, hostname) in [
+        ("wellKnownCACertificates: System, insecureSkipVerify: false", Some("own.test")),
+        ("caCertificateRefs: [{group: '', kind: ConfigMap, name: ca}], sni: inner.test", Some("inner.test")),
+        ("insecureSkipVerify: true", None),
+        ("sni: inner.test", None),
+        ("wellKnownCACertificates: System, clientCertificateRef: {name: client}", None),
+    ] {
+        let start = "apiVersion: gateway.envoyproxy.io/v1alpha1";
+        let text = format!("{OTHERS}---
+{{{start}, kind: Backend, metadata: {{name: own}}, spec: {{endpoints: [{{fqdn: {{hostname: own.test, port: 8443}}}}], tls: {{{tls}}}}}}}
+---
+{{{start}, kind: SecurityPolicy, metadata: {{name: login}}, spec: {{{ROUTE}, extAuth: {{http: {{backendRefs: [{{kind: Backend, name: own}}]}}}}}}}}");
+        let documents: Vec<_> = parse(&text).into_iter().map(Result::unwrap).collect();
+        let conversion = super::convert(&documents);
+        assert!(conversion.objects.iter().all(|object| object.decode().is_ok()), "{tls}");
+        let backend = spec(&conversion, "XBackend", "own");
+        assert_eq!(backend["tls"]["validation"]["hostname"].as_str(), hostname, "{tls}");
+        assert_eq!(lost(&conversion).is_empty(), hostname.is_some(), "{tls}");
+    }
+}
+
+#[test]
+#[rustfmt::skip] // a table
 fn policies_whose_merged_result_would_admit_more_are_refused() {
     let (rule, inner) = (ROUTE.replace("name: app", "name: app, sectionName: first"), GATEWAY.replace("web", "inner"));
     let (merged, by_method) = (format!("{JWT}, mergeType: StrategicMerge"), "authorization: {rules: [{action: Allow, operation: {methods: [GET]}}]}");

@@ -22,7 +22,7 @@ pub(crate) fn backend(spec: &mut Spec, path: &str, context: Context<'_>) -> Valu
             return reference;
         }
         external(item, &reference, context).unwrap_or_else(|| {
-            let message = "the input needs a Backend with this name, with one fqdn and without tls; or write an XBackend";
+            let message = "the input needs a Backend with this name, with one fqdn, and with at most a CA and sni in its tls; or write an XBackend";
             item.remark("kind", Refused, message);
             reference
         })
@@ -56,16 +56,19 @@ fn external(
     let [endpoint] = &backend.object["spec"]["endpoints"].as_array()?[..] else {
         return None;
     };
-    let address = endpoint
-        .get("fqdn")
-        .filter(|_| backend.object["spec"].get("tls").is_none())?;
+    let address = endpoint.get("fqdn")?;
+    let own_validation = match backend.object["spec"].get("tls") {
+        Some(tls) => Some(validation_of(tls, address)?),
+        None => None,
+    };
     let is_for_backend = |policy: &&Document| {
         items(&policy.object["spec"]["targetRefs"])
             .any(|target| target["kind"] == "Backend" && target["name"] == backend.name)
     };
     let validation = of_kind(GATEWAY_GROUP, "BackendTLSPolicy")
         .find(is_for_backend)
-        .map(|policy| &policy.object["spec"]["validation"]);
+        .map(|policy| &policy.object["spec"]["validation"])
+        .or(own_validation.as_ref());
     let is_local = namespace == policy.namespace;
     // An XBackend must be in the namespace of the policy, and could not use the CA there.
     if let Some(validation) =
@@ -98,6 +101,27 @@ fn external(
     item.objects
         .push(document(&key, "v1alpha1", json!({"spec": spec})));
     Some(json!({"group": key.group, "kind": key.kind, "name": name}))
+}
+
+/// `validation` of a BackendTLSPolicy for `tls` of a Backend. `None` if that has no CA, or more
+/// than a CA and a name.
+fn validation_of(tls: &Value, address: &Value) -> Option<Value> {
+    let mut validation = json!({"hostname": address["hostname"]});
+    let mut has_authority = false;
+    for (name, value) in tls.as_object()? {
+        match name.as_str() {
+            "caCertificateRefs" | "wellKnownCACertificates" => {
+                validation[name] = value.clone();
+                has_authority = true;
+            }
+            "sni" => validation["hostname"] = value.clone(),
+            "autoSNIFromEndpointHostname" => {}
+            // The API server adds this default.
+            "insecureSkipVerify" if *value == false => {}
+            _ => return None,
+        }
+    }
+    has_authority.then_some(validation)
 }
 
 /// Adds an ExternalName Service and its BackendTLSPolicy to the namespace of a Backend, and returns the reference to it.
