@@ -17,6 +17,8 @@ const CORS_HEADERS: &str = "DNT Keep-Alive User-Agent X-Requested-With If-Modifi
 pub(crate) struct Security {
     allow: Option<Vec<String>>,
     deny: Option<Vec<String>>,
+    /// The clients that need no authentication with `satisfy: any`, if `allow` is not set.
+    exempt: Option<Vec<String>>,
     cors: Option<Value>,
     /// Without its Secret.
     pub(crate) basic_auth: Option<Value>,
@@ -45,6 +47,7 @@ impl Security {
                 .value("allowlist-source-range", ranges)
                 .or_else(|| annotations.value("whitelist-source-range", ranges)),
             deny: annotations.value("denylist-source-range", ranges),
+            exempt: snippet.access.allowed(),
             cors: annotations
                 .is_true("enable-cors")
                 .then(|| cors(annotations)),
@@ -109,13 +112,18 @@ impl Security {
             .as_ref()
             .zip(backend_ref)
             .map(|(authorizer, backend_ref)| authorizer.spec(backend_ref));
+        let can_exempt =
+            self.is_satisfied_by_any && (self.basic_auth.is_some() || ext_auth.is_some());
+        let exempt = self.exempt.as_ref().filter(|_| can_exempt);
+        let allow = self.allow.as_ref().or(exempt);
         let checks = [
-            self.allow.is_some(),
+            allow.is_some(),
             self.basic_auth.is_some(),
             ext_auth.is_some(),
         ];
         let has_alternatives = checks.iter().filter(|is_set| **is_set).count() > 1;
         let mut policy = self.policy_without_authentication();
+        policy["clientIPs"]["allow"] = json!(allow);
         policy["basicAuth"] = json!(self.basic_auth);
         policy["extAuth"] = json!(ext_auth);
         policy["satisfy"] = json!((self.is_satisfied_by_any && has_alternatives).then_some("Any"));

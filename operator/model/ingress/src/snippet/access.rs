@@ -29,6 +29,11 @@ impl AccessList {
         Ok(())
     }
 
+    /// The ranges of `allow`. Without `deny all`, they matter only for `satisfy any`.
+    pub(crate) fn allowed(&self) -> Ranges {
+        Some(self.allowed.clone()).filter(|list| !list.is_empty())
+    }
+
     /// `allow` and `deny` of `clientIPs`.
     pub(crate) fn lists(&self) -> (Ranges, Ranges) {
         let denied = Some(self.denied.clone()).filter(|list| !list.is_empty());

@@ -1,7 +1,7 @@
 //! The directives whose position among the others does not matter. Those that run in order are in `flow.rs`.
 
 use super::condition::Split;
-use super::directives::{Loss, is_listed, loss_of};
+use super::directives::{Loss, is_listed, loss_of_line};
 use super::headers::{self, HeaderLine, Source};
 use super::syntax::Directive;
 use super::text::{Cases, Text};
@@ -21,8 +21,8 @@ const INHERITED_FROM_HTTP: &str =
 const SET_BY_LOCATIONS: &str =
     "client_max_body_size proxy_connect_timeout proxy_read_timeout proxy_send_timeout";
 
-pub(super) fn is_unneeded(name: &str) -> bool {
-    loss_of(name) == Loss::Unneeded
+pub(super) fn is_unneeded(words: &[&str]) -> bool {
+    loss_of_line(words) == Loss::Unneeded
 }
 
 /// Whether a block `server` gets no request of an Ingress, and forwards none. The manifests of
@@ -55,7 +55,7 @@ impl Snippet {
     ) -> Parsed<()> {
         let words = directive.words();
         let is_in = |list: &str| is_listed(list, words[0]);
-        let loss = loss_of(words[0]);
+        let loss = loss_of_line(&words);
         match (&words[..], &directive.block, within) {
             (["map", source, name], Some(entries), Block::Http) => {
                 // A map that fails stays undefined, and only a use of its variable is reported.
@@ -77,22 +77,12 @@ impl Snippet {
             ) if branch.is_none() => {}
             (["proxy_set_header", name, _], None, Block::ProxyLocation)
                 if name.eq_ignore_ascii_case("host") => {}
-            // That is the default of nginx.
-            (["proxy_ssl_verify" | "grpc_ssl_verify", "off"], None, _) => {}
             (["server"], Some(body), Block::Http) if only_answers_on_own_port(body) => {
-                self.omissions.push(
-                    "a server on another port; if it redirects to HTTPS, set force-ssl-redirect"
-                        .into(),
+                self.omit(
+                    "a server on another port; if it redirects to HTTPS, set force-ssl-redirect",
                 );
-                self.omissions.truncate(LOSSES_MAX);
             }
-            _ if loss == Loss::Harmless => {
-                if self.omissions.len() < LOSSES_MAX
-                    && self.omissions.iter().all(|known| known != words[0])
-                {
-                    self.omissions.push(words[0].to_owned());
-                }
-            }
+            _ if loss == Loss::Harmless => self.omit(words[0]),
             _ if let Loss::Refused(instead) = loss => {
                 return Err(instead.into());
             }
@@ -109,6 +99,12 @@ impl Snippet {
             (_, None, _) => self.declare_for_requests(&words, within, branch)?,
         }
         Ok(())
+    }
+
+    fn omit(&mut self, name: &str) {
+        if self.omissions.len() < LOSSES_MAX && self.omissions.iter().all(|known| known != name) {
+            self.omissions.push(name.to_owned());
+        }
     }
 
     fn declare_for_authorizer(&mut self, words: &[&str]) -> Parsed<()> {
@@ -198,6 +194,7 @@ impl Snippet {
             (["auth_request_set", name, value], Block::PathLocation) => {
                 self.variables.set_from_authorizer(name, value)?;
             }
+            (["default_type", _], _) => self.omit("default_type"),
             (["proxy_ssl_server_name" | "grpc_ssl_server_name", "on"], _) => {}
             (["proxy_ssl_name" | "grpc_ssl_name", name], Block::PathLocation) => {
                 self.server_name = Some(values::object_name(name)?);

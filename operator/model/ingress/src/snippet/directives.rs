@@ -51,11 +51,19 @@ const HARMLESS: &str = "\
     proxy_next_upstream proxy_next_upstream_ grpc_next_upstream grpc_next_upstream_ proxy_ignore_client_abort \
     grpc_connect_timeout grpc_read_timeout grpc_send_timeout client_body_timeout client_header_timeout send_timeout \
     proxy_ssl_ciphers proxy_ssl_protocols grpc_ssl_ciphers grpc_ssl_protocols \
-    userid userid_ opentelemetry opentelemetry_";
+    userid userid_ opentelemetry opentelemetry_ http2 http3 http3_hq";
+
+/// Lines that repeat a default of nginx. With another value, they can restrict requests.
+const UNNEEDED_LINES: &str = "auth_basic off, auth_digest off, auth_request off, satisfy all, ssl_verify_client off, \
+    proxy_ssl_verify off, grpc_ssl_verify off, proxy_pass_request_headers on, proxy_pass_request_body on, \
+    autoindex off, ssi off, merge_slashes on, ignore_invalid_headers on";
+/// Lines that only lift a restriction. Without them, it stays.
+const HARMLESS_LINES: &str =
+    "modsecurity off, underscores_in_headers on, ignore_invalid_headers off";
 
 /// Some forms of these are converted before this table is asked.
 #[rustfmt::skip] // a table
-const REFUSED: [(&str, &str); 12] = [
+const REFUSED: [(&str, &str); 18] = [
     ("limit_req limit_req_zone", "use the annotation limit-rps or limit-rpm"),
     ("limit_conn limit_conn_zone", "use the annotation limit-connections"),
     ("auth_basic auth_basic_user_file auth_digest auth_digest_ auth_delay", "use the annotations auth-type and auth-secret"),
@@ -69,9 +77,30 @@ const REFUSED: [(&str, &str); 12] = [
     ("root alias index try_files autoindex autoindex_ empty_gif disable_symlinks ssi ssi_ stub_status", "shards serve no files; use a backend"),
     ("fastcgi_ memcached_", "shards speak only HTTP and gRPC to backends; put a web server in front of the backend"),
     ("js_ lua_", "shards run no scripts; use an external processor"),
+    ("limit_except valid_referers", "write an `if` with `return 403`"),
+    ("secure_link secure_link_ geoip2 geoip2_", "use an authorizer with the annotation auth-url"),
+    ("mirror mirror_request_body post_action", "write a route with the filter RequestMirror"),
+    ("underscores_in_headers ignore_invalid_headers", "use the key enable-underscores-in-headers of the ConfigMap"),
+    ("ssl_certificate ssl_certificate_key ssl_password_file ssl_reject_handshake listen server_name", "use spec.tls, and the annotation server-alias"),
+    ("set_ proxy_method proxy_set_body proxy_pass_request_headers", "compute the value in the backend, or in an external processor"),
 ];
 
-pub(super) fn loss_of(name: &str) -> Loss {
+/// `words` are the name of a directive and its arguments.
+pub(super) fn loss_of_line(words: &[&str]) -> Loss {
+    let is_among = |lines: &str| {
+        let mut lines = lines.split(", ");
+        lines.any(|line| line.split(' ').eq(words.iter().copied()))
+    };
+    if is_among(UNNEEDED_LINES) {
+        Loss::Unneeded
+    } else if is_among(HARMLESS_LINES) {
+        Loss::Harmless
+    } else {
+        loss_of(words[0])
+    }
+}
+
+fn loss_of(name: &str) -> Loss {
     if is_listed(UNNEEDED, name) {
         Loss::Unneeded
     } else if is_listed(HARMLESS, name) {
@@ -92,6 +121,40 @@ pub(super) fn is_listed(list: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::snippet::{Block, Snippet, Variables};
+
+    #[test]
+    fn a_line_is_refused_only_if_its_value_can_restrict() {
+        for (text, within, expected) in [
+            (
+                "auth_basic off; proxy_pass_request_headers on;",
+                Block::PathLocation,
+                Some(false),
+            ),
+            (
+                "location /up { auth_request off; return 200; }",
+                Block::Server,
+                Some(false),
+            ),
+            (
+                "location /a { auth_basic off; deny all; }",
+                Block::PathLocation,
+                Some(false),
+            ),
+            ("modsecurity off;", Block::PathLocation, Some(true)),
+            ("underscores_in_headers on;", Block::Server, Some(true)),
+            ("default_type text/plain;", Block::PathLocation, Some(true)),
+            ("auth_basic staff;", Block::PathLocation, None),
+            ("modsecurity on;", Block::PathLocation, None),
+            ("underscores_in_headers off;", Block::Server, None),
+            ("proxy_pass_request_headers off;", Block::PathLocation, None),
+        ] {
+            let snippet = Snippet::parse(text, within, &Variables::new(false));
+            let served = snippet.ok().filter(|snippet| snippet.losses.is_empty());
+            let has_omission = served.map(|snippet| snippet.omitted().is_some());
+            assert_eq!(has_omission, expected, "{text}");
+        }
+    }
 
     #[test]
     fn no_directive_that_decides_about_access_counts_as_harmless() {

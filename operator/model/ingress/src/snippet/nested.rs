@@ -46,7 +46,7 @@ impl Snippet {
                     answer = Some((true, words[1..].to_vec()));
                 }
                 ["deny", "all"] => _ = answer.get_or_insert((false, vec!["403"])),
-                [name, ..] if name == "return" || is_unneeded(name) => {}
+                [name, ..] if name == "return" || is_unneeded(&words) => {}
                 _ => return Err(only_answers()),
             }
         }
