@@ -67,8 +67,8 @@ impl<'a> Controller<'a> {
         &self.workload.object["spec"]["template"]["spec"]
     }
 
-    /// Whether the tag of its image shows at least the version 1.`minor`. `None` without such a tag,
-    /// as for Helm values.
+    /// Whether the tag of its image shows at least the version 1.`minor`. `None` without such a
+    /// tag, as for Helm values.
     pub(crate) fn is_at_least(&self, minor: u32) -> Option<bool> {
         let image = self.container["image"].as_str()?.split('@').next()?;
         let (_, tag) = image.rsplit('/').next()?.split_once(':')?;

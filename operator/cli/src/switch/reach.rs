@@ -28,8 +28,8 @@ impl ClusterIps {
         Self(all.filter_map(|ip| ip.as_str()?.parse().ok()).collect())
     }
 
-    /// A problem if `addresses`, which are separated by commas, have other clients than those in the
-    /// status. The name of a load balancer does not tell its clients.
+    /// A problem if `addresses`, which are separated by commas, have other clients than those in
+    /// the status. The name of a load balancer does not tell its clients.
     pub(super) fn other_clients(&self, ingress: &Value, addresses: &str) -> Option<String> {
         let status = list(&ingress["status"]["loadBalancer"]["ingress"]);
         let (old_reach, old) = self.widest(status.filter_map(|entry| entry["ip"].as_str()))?;
