@@ -178,23 +178,22 @@ impl Planner {
     }
 
     /// Adds the specs, pins and stages of an update to its plan.
-    fn complete(
-        &mut self,
-        committed: &RoutingSnapshot,
-        mut plan: Plan,
-        mut update: Update,
-    ) -> Change {
+    fn complete(&mut self, committed: &RoutingSnapshot, mut plan: Plan, update: Update) -> Change {
         let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
-        self.versions
-            .finish(committed, &mut update, &mut plan.delta, &shards_of);
-        plan.unreferenced.append(&mut update.unreferenced);
-        self.journal
-            .note_plan(&self.versions, &plan.delta.specs, &update.changes.statuses);
+        let mut finished = self
+            .versions
+            .finish(committed, update, &mut plan.delta, &shards_of);
+        plan.unreferenced.append(&mut finished.unreferenced);
+        self.journal.note_plan(
+            &self.versions,
+            &plan.delta.specs,
+            &finished.changes.statuses,
+        );
         Change {
             plan,
-            statuses: update.changes.statuses,
-            gateways: update.changes.translated_gateways,
-            outcome: update.outcome,
+            statuses: finished.changes.statuses,
+            gateways: finished.changes.translated_gateways,
+            outcome: finished.outcome,
         }
     }
 
@@ -655,11 +654,7 @@ impl Planner {
         self.restore_former_addresses(committed);
         self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
-        self.versions.environment().retain_assumed(&self.adopted);
-        self.versions.restore_admitted(committed);
-        if !self.adopted.is_empty() {
-            self.versions.environment().admit_all_sizes();
-        }
+        self.versions.restore_admitted(committed, &self.adopted);
         self.gc = FactGc::default();
         self.shard_zones = ShardZones::default();
         self.parts = Parts::default();

@@ -40,7 +40,7 @@ use crate::context::{Clock, Context};
 use crate::holds::{Hold, Holds};
 use crate::review::{Comparer, Occasion, Review};
 use crate::rollbacks::Rollbacks;
-use crate::stages::{NewTrial, Stages};
+use crate::stages::Stages;
 use crate::store::{Scope, Store, Switch, fallbacks};
 use crate::update::Update;
 
@@ -50,8 +50,6 @@ pub(crate) struct Leader {
     holds: Holds,
     batches: Batches,
     stages: Stages,
-    /// The trial of the last update, until its plan tells which Gateways need a canary.
-    new_trial: Option<NewTrial>,
     rollbacks: Rollbacks,
     review: Review,
     clock: Clock,

@@ -1,7 +1,7 @@
 //! Chooses the version of each object that is served, and translates it. [pure]
 //!
 //! ```text
-//!   Input --> Versions::apply --> Update --> the planner
+//!   Input --> Versions::apply --> Update --> the planner --plan--> Versions::finish
 //!               |-- Leader: decides. It owns Holds, Batches, Stages, Rollbacks and the Review
 //!               `-- Store: serves. It owns the index, the translation, Specs and LastGood
 //! ```
@@ -51,5 +51,5 @@ pub use operator_last_good::{Kept, KeptFacts, pending_facts};
 pub use rollbacks::{Selection, check_revision};
 pub use stages::ShardsOf;
 pub use store::Environment;
-pub use update::{ChangedTenants, FollowUp, Input, Outcome, References, Update};
+pub use update::{ChangedTenants, Finished, FollowUp, Input, Outcome, References, Update};
 pub use versions::Versions;

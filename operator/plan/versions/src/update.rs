@@ -9,6 +9,8 @@ use operator_objects::spec::Event;
 use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
+use crate::stages::NewTrial;
+
 /// Something that has happened to a leader. Inputs can come in any order: after objects have
 /// changed without an update, events only lead to [`FollowUp::Reconcile`], and no step is taken.
 #[derive(Debug)]
@@ -59,21 +61,31 @@ impl Input<'_> {
     }
 }
 
-/// All that an input has changed. It has passed the review. Its plan is complete after
-/// [`Versions::finish`](crate::Versions::finish).
+/// All that an input has changed, after the review. The caller plans its `changes`, and must then
+/// give it to [`Versions::finish`](crate::Versions::finish), which alone returns the rest.
 #[derive(Debug, Default)]
 pub struct Update {
     /// Entries, facts and statuses.
     pub changes: Changes,
-    /// Routes whose fallback may have changed.
-    pub(crate) fallbacks: BTreeSet<RouteKey>,
     /// The changed Tenants, and the namespaces that have got another one.
     pub tenants: ChangedTenants,
-    /// Further facts that may have lost their last reference.
-    pub unreferenced: BTreeSet<FactKey>,
+    /// Routes whose fallback may have changed.
+    pub(crate) fallbacks: BTreeSet<RouteKey>,
     /// The specs, pins, stages and fallbacks that must be in the same revision as the entries.
     pub(crate) delta: Delta,
+    /// The trial that begins with this update.
+    pub(crate) new_trial: Option<Box<NewTrial>>,
+    pub(crate) unreferenced: BTreeSet<FactKey>,
+    pub(crate) outcome: Outcome,
+}
 
+/// The rest of an [`Update`] whose plan is complete.
+#[derive(Debug)]
+pub struct Finished {
+    /// As in the update.
+    pub changes: Changes,
+    /// Further facts that may have lost their last reference.
+    pub unreferenced: BTreeSet<FactKey>,
     /// The effects that are not part of the plan.
     pub outcome: Outcome,
 }

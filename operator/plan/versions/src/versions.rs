@@ -17,7 +17,7 @@ use crate::leader::{HoldReport, Leader};
 use crate::rollbacks::Selection;
 use crate::stages::ShardsOf;
 use crate::store::{Environment, Scope, Store, authorizers, fallbacks};
-use crate::update::{FollowUp, Input, References, Update};
+use crate::update::{Finished, FollowUp, Input, References, Update};
 
 /// All objects, each in its served version. One task owns it.
 #[derive(Debug)]
@@ -25,7 +25,8 @@ pub struct Versions {
     store: Store,
     /// Empty on a follower.
     leader: Leader,
-    /// Whether objects have changed without an update, and so have passed the holds and the review.
+    /// Whether objects have changed without an update, and so have bypassed the holds and the
+    /// review.
     needs_reconciliation: bool,
 }
 
@@ -50,8 +51,9 @@ impl Versions {
         input: Input<'_>,
         shards_of: ShardsOf<'_, '_>,
     ) -> Option<Update> {
-        self.needs_reconciliation &= !matches!(input, Input::Reconcile(_));
-        if self.needs_reconciliation {
+        if matches!(input, Input::Reconcile(_)) {
+            self.needs_reconciliation = false;
+        } else if self.needs_reconciliation {
             let Input::Events { events, .. } = input else {
                 return None;
             };
@@ -94,15 +96,22 @@ impl Versions {
     pub fn finish(
         &mut self,
         committed: &RoutingSnapshot,
-        update: &mut Update,
+        mut update: Update,
         plan: &mut Delta,
         shards_of: ShardsOf<'_, '_>,
-    ) {
+    ) -> Finished {
         plan.specs.append(&mut update.delta.specs);
         plan.facts.ops.append(&mut update.delta.facts.ops);
         plan.origin.tenants.append(&mut update.delta.origin.tenants);
-        self.leader
-            .assign_canaries(&mut self.store, committed, plan, shards_of);
+        if let Some(trial) = update.new_trial {
+            self.leader
+                .assign_canaries(&mut self.store, committed, *trial, plan, shards_of);
+        }
+        Finished {
+            changes: update.changes,
+            unreferenced: update.unreferenced,
+            outcome: update.outcome,
+        }
     }
 
     /// Stores the first objects without translating them.
@@ -143,14 +152,20 @@ impl Versions {
         self.leader.set_clock(clock);
     }
 
-    /// Takes over what the last leader has admitted, and its fallbacks. Cost: O(committed entries).
-    pub fn restore_admitted(&mut self, committed: &RoutingSnapshot) {
-        self.store.restore_admitted(committed);
+    /// Takes over what the last leader has admitted, and its fallbacks. No reconciliation does
+    /// that, so a new leader calls it before its first one. Shards still serve the `adopted`
+    /// Gateways from a lost state. Cost: O(committed entries).
+    pub fn restore_admitted(
+        &mut self,
+        committed: &RoutingSnapshot,
+        adopted: &BTreeSet<GatewayKey>,
+    ) {
+        self.store.restore_admitted(committed, adopted);
     }
 
     /// Takes over the committed format level, the holds, and the last valid versions of objects
-    /// that are rejected or unread.
-    /// Cost: O(objects).
+    /// that are rejected or unread. Each reconciliation does that too; call it only to read these
+    /// versions earlier. Cost: O(objects).
     pub fn restore_holds_and_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
         self.leader.restore(&mut self.store, committed, unread);
     }

@@ -152,20 +152,20 @@ impl Leader {
             stage.trial.interrupt("another object cannot wait");
         }
         name_tried_objects(&mut update, switches, "stage: started");
-        (self.new_trial, update.outcome.description) = (Some(stage), "stage");
+        update.outcome.description = "stage";
+        update.new_trial = Some(Box::new(stage));
         update
     }
 
+    /// Begins a trial on the Gateways that its plan changes, and adds their facts to that plan.
     pub(crate) fn assign_canaries(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
+        stage: NewTrial,
         plan: &mut Delta,
         shards_of: ShardsOf<'_, '_>,
     ) {
-        let Some(stage) = self.new_trial.take() else {
-            return;
-        };
         let context = Context::new(committed, store, self.clock);
         self.stages
             .begin(context, &mut self.holds, stage, plan, shards_of);

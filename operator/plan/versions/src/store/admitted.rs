@@ -25,7 +25,12 @@ use super::{Store, fallbacks};
 
 impl Store {
     /// Takes over what the last leader has admitted, and its fallbacks. Cost: O(committed entries).
-    pub(crate) fn restore_admitted(&mut self, committed: &RoutingSnapshot) {
+    pub(crate) fn restore_admitted(
+        &mut self,
+        committed: &RoutingSnapshot,
+        adopted: &BTreeSet<GatewayKey>,
+    ) {
+        self.environment().retain_assumed(adopted);
         let (index, translation) = (&mut self.model.index, &mut self.model.translation);
         let mut taken = Taken {
             reservations: reservations(committed),
@@ -40,8 +45,13 @@ impl Store {
         translation.restore_hostnames(taken.hostnames);
         translation.restore_name_holders(taken.holders);
         translation.restore_reservations(taken.reservations);
-        self.is_translated &= !fallbacks::restore(index, committed);
+        if fallbacks::restore(index, committed) {
+            self.is_translated = false;
+        }
         self.restore_served(committed);
+        if !adopted.is_empty() {
+            self.model.translation.admit_all_sizes();
+        }
     }
 
     pub(crate) fn assume_served(

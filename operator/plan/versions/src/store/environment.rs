@@ -80,11 +80,6 @@ impl<'a> Environment<'a> {
         self.0.model.translation.forget_served(gateway);
     }
 
-    /// See [`operator_translate::Translation::admit_all_sizes`].
-    pub fn admit_all_sizes(self) {
-        self.0.model.translation.admit_all_sizes();
-    }
-
     /// Ends the effect of [`crate::Versions::assume_served`] for the Gateways that are not in
     /// `adopted`.
     pub fn retain_assumed(self, adopted: &BTreeSet<GatewayKey>) {
