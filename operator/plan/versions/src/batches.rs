@@ -26,13 +26,14 @@ const BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The batches that wait.
 #[derive(Debug, Default)]
 pub(crate) struct Batches {
-    open: BTreeMap<BatchKey, Open>,
+    open: BTreeMap<BatchKey, OpenBatch>,
     /// The batches that may be complete.
     changed: BTreeSet<BatchKey>,
 }
 
 #[derive(Debug, Default)]
-struct Open {
+struct OpenBatch {
+    /// When its last member has arrived.
     changed_at: Duration,
     /// Why it waits; `None` while members arrive.
     problem: Option<String>,
@@ -60,17 +61,15 @@ impl Batches {
         if size(live).is_some_and(|size| others + 1 >= size) {
             self.changed.insert(batch.clone());
         }
-        let changed_at = context.clock.now;
-        self.open.insert(
-            batch,
-            Open {
-                changed_at,
-                ..Open::default()
-            },
-        );
+        let open = OpenBatch {
+            changed_at: context.clock.now,
+            ..OpenBatch::default()
+        };
+        self.open.insert(batch, open);
     }
 
-    /// Why the batch of an object waits, and whether it has waited too long. `None` while its members arrive.
+    /// Why the batch of an object waits, and whether it has waited too long. `None` while its
+    /// members arrive.
     pub(crate) fn problem(
         &self,
         store: &Store,
@@ -139,17 +138,14 @@ impl Batches {
                 retry_at = Some(now + (now.saturating_sub(changed_at) / 4).min(RETRY_MAX));
             }
             if problem.is_some() {
-                let is_overdue = now >= changed_at + OVERDUE_AFTER;
-                self.open.insert(
-                    batch,
-                    Open {
-                        changed_at,
-                        problem,
-                        is_overdue,
-                        retry_at,
-                        checked_at: now,
-                    },
-                );
+                let open = OpenBatch {
+                    changed_at,
+                    problem,
+                    is_overdue: now >= changed_at + OVERDUE_AFTER,
+                    retry_at,
+                    checked_at: now,
+                };
+                self.open.insert(batch, open);
                 holds.changed_statuses().extend(live.into_keys().cloned());
                 continue;
             }
@@ -185,10 +181,8 @@ impl Batches {
             .is_some();
         let mut changes = BTreeMap::<_, BTreeMap<_, _>>::new();
         for key in keys.filter(|key| has_backup && can_be_held(key) && !holds.contains(key)) {
-            let (new, old) = (
-                holds.live_version(context.store, &key),
-                context.committed_version(&key),
-            );
+            let new = holds.live_version(context.store, &key);
+            let old = context.committed_version(&key);
             let id = new_id(&new, &old);
             if id.is_some() || !context.has_same_effect(&key, &old, &new) {
                 let batch = id.map(str::to_owned).zip(size(&new));
@@ -231,10 +225,8 @@ pub(crate) fn reopened_by(
 ) -> BTreeSet<ObjectKey> {
     let is_reverted =
         |key: &ObjectKey| matches!(holds.of(key), Some(Hold::Pinned(Pin::Reverted { .. })));
-    let (old, new) = (
-        holds.batches().id(key).map(String::as_str),
-        live.annotation(BATCH_ANNOTATION),
-    );
+    let old = holds.batches().id(key).map(String::as_str);
+    let new = live.annotation(BATCH_ANNOTATION);
     match holds.of(key) {
         // If a member joins the next batch before its trial has ended, the others must not
         // continue without it.

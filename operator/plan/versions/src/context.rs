@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use api::{Kind, ObjectKey, TenantId, Timestamp};
+use api::{Kind, ObjectKey, RouteKey, TenantId, Timestamp};
 use api_snapshot::{Epoch, Level, RoutingSnapshot, encode};
 use operator_index::{Index, ServiceKey};
 use operator_objects::version::Version;
 use operator_translate::Translation;
+use operator_translate::status::ParentStatus;
 
 use crate::store::Store;
 
@@ -53,6 +54,22 @@ impl<'a> Context<'a> {
         self.index.tenant_of(&key.namespace)
     }
 
+    /// The status of the served version of a route on each of its Gateways.
+    pub(crate) fn parents_of(&self, route: &RouteKey) -> &'a [ParentStatus] {
+        self.translation
+            .route_status(route)
+            .map_or(&[], |status| &status.parents)
+    }
+
+    /// The Gateways and the ListenerSets whose listeners name a RouteFilter.
+    pub(crate) fn listener_owners_using(
+        self,
+        filter: &'a ObjectKey,
+    ) -> impl Iterator<Item = ObjectKey> + use<'a> {
+        let users = self.index.dependents(filter, None);
+        users.filter(|user| matches!(Kind::of(user), Some(Kind::Gateway | Kind::ListenerSet)))
+    }
+
     /// Whether two versions of an object treat requests equally. Labels matter only where a policy
     /// can select the object.
     pub(crate) fn has_same_effect(&self, key: &ObjectKey, old: &Version, new: &Version) -> bool {
@@ -75,6 +92,7 @@ impl<'a> Context<'a> {
         })
     }
 
+    /// Whether the change from `served` to `live` must be tried on a canary first.
     pub(crate) fn needs_stage(&self, key: &ObjectKey, live: &Version, served: &Version) -> bool {
         let can_be_tried = match Kind::of(key) {
             // Its settings are facts, which all shards get at once.

@@ -12,7 +12,7 @@ use api::{GatewayKey, Kind, ListenerSetKey, ObjectKey, RouteKey};
 use operator_effects::Areas;
 use operator_index::{Multimap, Parent};
 use operator_last_good::committed::Spec;
-use operator_objects::spec::Ingress;
+use operator_objects::spec::{Event, Ingress, PolicyTargetRef};
 use operator_objects::version::Version;
 use operator_translate::status::{gateway_object, is_true};
 use serde_json::Value;
@@ -20,6 +20,7 @@ use serde_json::Value;
 use crate::context::Context;
 use crate::holds::Holds;
 
+/// The objects and the requests that one object with two versions can affect.
 #[derive(Debug, Default)]
 pub(crate) struct Footprint {
     /// The object's Namespace, parents, Gateways, targets, backends and RouteFilters, in any
@@ -48,25 +49,15 @@ pub(crate) struct Footprints {
 impl Footprint {
     /// The footprint of an object while it serves this spec in place of its live version.
     pub(crate) fn of(context: Context<'_>, holds: &Holds, key: &ObjectKey, served: &Spec) -> Self {
-        let Context {
-            index,
-            translation,
-            store,
-            ..
-        } = context;
-        let (live, served) = (
-            holds.live_version(context.store, key),
-            Version::of(served.as_deref()),
-        );
+        let (index, translation) = (context.index, context.translation);
+        let live = holds.live_version(context.store, key);
+        let served = Version::of(served.as_deref());
         let mut footprint = Self::of_specs(key, &live, &served);
         if Kind::of(key) == Some(Kind::RouteFilter) {
             // A filter on a listener affects the requests of all routes of that listener.
-            let has_listeners = |user: &ObjectKey| {
-                matches!(Kind::of(user), Some(Kind::Gateway | Kind::ListenerSet))
-            };
             footprint
                 .references
-                .extend(index.dependents(key, None).filter(has_listeners));
+                .extend(context.listener_owners_using(key));
         }
         let of_sets = footprint.of_kind(Kind::ListenerSet).filter_map(|set| {
             index.gateway_of(&Parent::ListenerSet(ListenerSetKey::new(
@@ -74,7 +65,7 @@ impl Footprint {
                 &set.name,
             )))
         });
-        let ingresses = &store.model().ingresses;
+        let ingresses = &context.store.model().ingresses;
         let of_hosts = [&live, &served].into_iter().flat_map(|version| {
             let class = Ingress::class_of(version.object());
             let hosts = ingress_hosts(key, version).into_iter();
@@ -87,11 +78,11 @@ impl Footprint {
         let mut gateways: Vec<_> = of_sets.chain(of_hosts).collect();
         if let Some(route) = RouteKey::of(key).filter(|route| translation.falls_back(route)) {
             // No stored spec has the fallback.
-            let parents = translation
-                .route_status(&route)
-                .into_iter()
-                .flat_map(|status| &status.parents);
-            for gateway in parents.map(|parent| &parent.gateway) {
+            for gateway in context
+                .parents_of(&route)
+                .iter()
+                .map(|parent| &parent.gateway)
+            {
                 translation
                     .rules_of_route(gateway, &route)
                     .for_each(|rule| footprint.areas.add(&rule));
@@ -260,32 +251,30 @@ impl Footprints {
     }
 
     pub(crate) fn set(&mut self, key: &ObjectKey, new: Option<Footprint>) {
-        let old = self.all.remove(key);
-        self.above_gateways.remove(key);
-        self.without_areas.remove(key);
-        let has_no_areas = new.as_ref().is_some_and(|new| new.areas.is_empty());
-        self.without_areas.extend(has_no_areas.then(|| key.clone()));
-        let is_above = |new: &Footprint| {
-            new.of_kind(Kind::GatewayClass)
-                .chain(new.of_kind(Kind::Tenant))
-                .next()
-                .is_some()
-        };
-        self.above_gateways
-            .extend(new.as_ref().is_some_and(is_above).then(|| key.clone()));
-        for (footprint, is_linked) in old
-            .iter()
-            .map(|old| (old, false))
-            .chain(new.iter().map(|new| (new, true)))
-        {
-            for reference in &footprint.references {
-                self.by_reference.set(reference, key, is_linked);
-                if !footprint.is_plain {
-                    self.restricted_by_reference.set(reference, key, is_linked);
-                }
+        if let Some(old) = self.all.remove(key) {
+            self.above_gateways.remove(key);
+            self.without_areas.remove(key);
+            self.set_links(key, &old, false);
+        }
+        let Some(new) = new else { return };
+        if new.areas.is_empty() {
+            self.without_areas.insert(key.clone());
+        }
+        let refers_to = |kind| new.of_kind(kind).next().is_some();
+        if refers_to(Kind::GatewayClass) || refers_to(Kind::Tenant) {
+            self.above_gateways.insert(key.clone());
+        }
+        self.set_links(key, &new, true);
+        self.all.insert(key.clone(), new);
+    }
+
+    fn set_links(&mut self, key: &ObjectKey, footprint: &Footprint, is_linked: bool) {
+        for reference in &footprint.references {
+            self.by_reference.set(reference, key, is_linked);
+            if !footprint.is_plain {
+                self.restricted_by_reference.set(reference, key, is_linked);
             }
         }
-        self.all.extend(new.map(|new| (key.clone(), new)));
     }
 }
 
@@ -294,16 +283,20 @@ pub(crate) fn gateways_without_all_rules<'a>(
     context: Context<'a>,
     route: &RouteKey,
 ) -> impl Iterator<Item = &'a GatewayKey> + use<'a> {
-    let parents = context
-        .translation
-        .route_status(route)
-        .into_iter()
-        .flat_map(|status| &status.parents);
-    let incomplete = parents.filter(|parent| {
+    let incomplete = context.parents_of(route).iter().filter(|parent| {
         !is_true(&parent.conditions, types::ACCEPTED)
             || is_true(&parent.conditions, types::PARTIALLY_INVALID)
     });
     incomplete.map(|parent| &parent.gateway)
+}
+
+/// The targets of the policy in an event, also if that is rejected.
+pub(crate) fn targets_of(event: &Event) -> &[PolicyTargetRef] {
+    match event {
+        Event::Apply(object) => object.targets(),
+        Event::Reject(rejected) => &rejected.policy.targets,
+        Event::Delete(_) | Event::Forget(_) => &[],
+    }
 }
 
 /// The empty host stands for a rule without a host, and for a default backend without rules.

@@ -12,7 +12,7 @@ use operator_last_good::committed::Spec;
 use operator_objects::version::Version;
 
 use self::queues::Queues;
-pub(crate) use self::queues::{Interrupted, RouteRequests};
+pub(crate) use self::queues::{Evidence, RouteRequests};
 use crate::batch_members::BatchMembers;
 use crate::context::Context;
 use crate::store::{NAMESPACE_BYTES_MAX, Store, Switch};
@@ -25,6 +25,7 @@ pub(crate) struct Held {
     pub(crate) hold: Hold,
 }
 
+/// Why a live version is not committed.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Hold {
     /// Other members of its batch are missing.
@@ -33,13 +34,15 @@ pub(crate) enum Hold {
     Queued,
     /// The index has the live version, and one shard serves it.
     Trial,
+    /// A Rollback, a failed trial or a refusal of a shard keeps an earlier spec.
     Pinned(Pin),
 }
 
 /// Identifies a batch. Another tenant can use the same id.
 pub(crate) type BatchKey = (TenantId, String);
 
-/// The held objects of a leader. Bound: one entry for each object.
+/// The held objects of a leader. It also collects the facts and the statuses that any part of the
+/// leader has for the next update. Bound: one entry for each object.
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
     held: BTreeMap<ObjectKey, Held>,
@@ -60,11 +63,13 @@ pub(crate) struct Holds {
 impl Hold {
     /// The Rollback that pins the object with this key.
     pub(crate) fn rollback(&self, key: &ObjectKey) -> Option<ObjectKey> {
+        Some(Kind::Rollback.object(&key.namespace, self.rollback_name()?))
+    }
+
+    fn rollback_name(&self) -> Option<&str> {
         match self {
-            Self::Pinned(Pin::Rollback { name, .. }) => {
-                Some(Kind::Rollback.object(&key.namespace, name))
-            }
-            _ => None,
+            Self::Pinned(Pin::Rollback { name, .. }) => Some(name),
+            Self::Pinned(Pin::Reverted { .. }) | Self::Batch | Self::Queued | Self::Trial => None,
         }
     }
 
@@ -123,7 +128,8 @@ impl Holds {
         rollback: &'a ObjectKey,
     ) -> impl Iterator<Item = &'a ObjectKey> {
         let own = self.held.iter().filter(|(key, held)| {
-            key.namespace == rollback.namespace && matches!(&held.hold, Hold::Pinned(Pin::Rollback { name, .. }) if rollback.name == name.as_str())
+            key.namespace == rollback.namespace
+                && held.hold.rollback_name() == Some(rollback.name.as_str())
         });
         own.map(|(key, _)| key)
     }
@@ -205,8 +211,9 @@ impl Holds {
             self.facts.insert(FactKey::Pin(key.clone()), None);
             let before = self.pinned_bytes.remove(&key.namespace).unwrap_or(0);
             let rest = before - held.live.as_deref().map_or(0, <[u8]>::len);
-            self.pinned_bytes
-                .extend((rest > 0).then(|| (key.namespace.clone(), rest)));
+            if rest > 0 {
+                self.pinned_bytes.insert(key.namespace.clone(), rest);
+            }
         }
         self.statuses.extend(held.hold.rollback(key));
         self.unreviewed.insert(key.clone());
@@ -233,13 +240,13 @@ impl Holds {
 
     /// Gives a held object a live version with this digest, and keeps its hold as it is.
     pub(crate) fn replace_live(&mut self, key: &ObjectKey, live: Spec, new_digest: u64) {
-        let evidence = self.queues.take_interrupted(key);
+        let evidence = self.queues.take_evidence(key);
         if let Some(mut held) = self.remove(key) {
             if let Hold::Pinned(Pin::Reverted { digest, .. }) = &mut held.hold {
                 *digest = new_digest;
             }
             self.hold(key, live, held.author, held.hold);
-            self.queues.set_interrupted(key, evidence);
+            self.queues.set_evidence(key, evidence);
         }
     }
 

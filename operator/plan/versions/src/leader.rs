@@ -71,12 +71,10 @@ impl Leader {
             .comparer(Context::new(committed, store, self.clock), &self.holds)
     }
 
+    /// Returns a held object if this level cannot keep its earlier version.
     pub(crate) fn object_above(&self, level: Level) -> Option<&ObjectKey> {
-        self.holds
-            .all()
-            .keys()
-            .next()
-            .filter(|_| level < Level::HISTORY)
+        let mut held = self.holds.all().keys();
+        held.next().filter(|_| level < Level::HISTORY)
     }
 
     /// Translates, after removing the fallbacks that are newer than the served version of a held
@@ -133,11 +131,8 @@ impl Leader {
     /// Commits the fallbacks of these routes together with their rules.
     fn store_fallbacks(&mut self, store: &Store, routes: BTreeSet<RouteKey>) {
         for route in routes {
-            let fact = store
-                .model()
-                .index
-                .fallback(&route)
-                .map(|route| fallbacks::fact(route));
+            let fallback = store.model().index.fallback(&route);
+            let fact = fallback.map(|route| fallbacks::fact(route));
             self.holds.set_fact(FactKey::Fallback(route), fact);
         }
     }
@@ -168,9 +163,9 @@ impl Leader {
             if violations.is_empty() {
                 return released;
             }
-            violations
-                .iter()
-                .for_each(|(key, violation)| self.record_violation(key, violation));
+            for (key, violation) in &violations {
+                self.record_violation(key, violation);
+            }
             let (held, falling_back): (BTreeSet<_>, BTreeSet<_>) = violations
                 .into_keys()
                 .partition(|key| self.holds.contains(key));
@@ -228,10 +223,8 @@ impl Leader {
                 format!("Rollback {name} no longer pins it")
             }
         };
-        let (cause, rollback) = (
-            format!("with the earlier version, {violation}"),
-            held.hold.rollback(key),
-        );
+        let cause = format!("with the earlier version, {violation}");
+        let rollback = held.hold.rollback(key);
         // No later event would remove the note of a deleted object.
         if held.live.is_some() {
             self.holds

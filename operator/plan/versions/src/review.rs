@@ -24,8 +24,7 @@ mod revivals;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey};
-use api_snapshot::hold::Pin;
-use operator_effects::{Areas, Comparison, ReplacedEntries, Violation};
+use operator_effects::{Areas, ReplacedEntries, Violation};
 use operator_translate::status::gateway_object;
 
 pub(crate) use self::accepted::Accepted;
@@ -38,6 +37,7 @@ use crate::update::Update;
 /// Why entries have changed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Occasion {
+    /// Objects have changed, or a large change has had a turn.
     Events,
     /// A step has switched versions on all shards.
     Step,
@@ -235,17 +235,17 @@ impl Review {
             states = self.comparer(context, holds).assess_shards(stages, &group);
         }
         let comparison = states.compare(&states.mixture, None);
-        convert_accepted_losses(holds, &group, &comparison);
+        accepted::convert_earlier_pins(holds, &group, &comparison);
         let comparer = self.comparer(context, holds);
-        let (mut found, mut interrupting) =
-            (comparer.culprits(&group, &comparison), BTreeSet::new());
+        let mut found = comparer.causes_of_losses(&group, &comparison);
+        let mut interrupting = BTreeSet::new();
         if !comparison.differences.is_empty() || *states.live_as_served() != states.live {
             interrupting = self.interrupting(comparer, &group, &states);
         }
         if let Some(canary) = &states.alternative {
             // For a canary, the state of the other shards is the committed one.
             let comparison = states.compare(canary, Some(&states.mixture));
-            found.extend(comparer.culprits(&group, &comparison));
+            found.extend(comparer.causes_of_losses(&group, &comparison));
             let comparison = states.compare_served(canary, Some(&states.mixture));
             // The canary has the live versions of the objects on trial already.
             let may_end = |key: &ObjectKey| !holds.is_pinned(key) && !holds.has(key, &Hold::Trial);
@@ -260,22 +260,5 @@ impl Review {
             found.entry(key).or_insert(Violation::Interruption);
         }
         found
-    }
-}
-
-/// The pins of earlier releases stay despite the losses that these did not know.
-fn convert_accepted_losses(
-    holds: &mut Holds,
-    group: &BTreeSet<ObjectKey>,
-    comparison: &Comparison,
-) {
-    let losses = std::cell::LazyCell::new(|| Accepted::of(comparison));
-    for key in group {
-        if let Some(mut pin) = accepted::of_earlier_release(holds, key).cloned() {
-            if let Pin::Rollback { accepted, .. } = &mut pin {
-                *accepted = losses.converted(key, std::mem::take(accepted));
-            }
-            holds.replace_pin(key, pin);
-        }
     }
 }

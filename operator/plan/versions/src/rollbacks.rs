@@ -116,16 +116,13 @@ pub(crate) fn resolve(
         Ok(selection) => (summary(&selection, rollback), Some(selection)),
         Err(message) => (message, None),
     };
-    let digest = digest_of(comparer.context.clock, rollback);
-    (
-        RollbackResult {
-            digest,
-            is_refused: selection.is_none(),
-            message,
-            ended_pin: None,
-        },
-        selection,
-    )
+    let result = RollbackResult {
+        digest: digest_of(comparer.context.clock, rollback),
+        is_refused: selection.is_none(),
+        message,
+        ended_pin: None,
+    };
+    (result, selection)
 }
 
 pub(crate) fn seconds_left(clock: Clock, rollback: &Rollback) -> i64 {
@@ -171,14 +168,9 @@ fn select(
     let targets = spec.targets.iter().map(|target| {
         let kind = Kind::by_any_name(&target.kind)
             .ok_or_else(|| format!("spec.targets: unknown kind {:?}", target.kind))?;
-        Ok(kind.object(
-            target
-                .namespace
-                .as_ref()
-                .filter(|_| kind == Kind::Gateway)
-                .unwrap_or(&meta.namespace),
-            &target.name,
-        ))
+        // Only a Gateway can be in another namespace than the Rollback.
+        let namespace = target.namespace.as_ref().filter(|_| kind == Kind::Gateway);
+        Ok(kind.object(namespace.unwrap_or(&meta.namespace), &target.name))
     });
     let targets = targets.collect::<Result<Vec<_>, String>>()?;
     let revision = Revision(spec.revision.unsigned_abs());

@@ -44,9 +44,9 @@ pub(crate) struct Stages {
     /// Newest first.
     results: VecDeque<StageReport>,
     counts: BTreeMap<StageState, u64>,
-    /// The canaries of interrupted trials. Another one would be a second shard with the same
-    /// change.
-    interrupted: BTreeMap<GatewayKey, ShardId>,
+    /// The canaries of interrupted trials. The next trial uses them again, because another canary
+    /// would be a second shard with the same change.
+    last_canaries: BTreeMap<GatewayKey, ShardId>,
     /// The shards that stop as planned, such as in the drain of a node.
     stopping: BTreeSet<ShardId>,
     /// The last reports, to choose a canary with traffic.
@@ -99,7 +99,7 @@ impl Stages {
 
     /// Takes over the fact of a stage that the last leader has begun.
     pub(crate) fn restore(&mut self, gateway: GatewayKey, stage: Stage) {
-        self.interrupted.insert(gateway.clone(), stage.canary);
+        self.last_canaries.insert(gateway.clone(), stage.canary);
         self.facts.insert(gateway, stage);
     }
 
@@ -124,10 +124,9 @@ impl Stages {
             set_mistakes_aside(context, holds, &mut objects);
             if !objects.is_empty() {
                 let trial = Trial::new(context, holds, objects);
-                trial
-                    .objects()
-                    .iter()
-                    .for_each(|key| holds.set_hold(key, Hold::Trial));
+                for key in trial.objects() {
+                    holds.set_hold(key, Hold::Trial);
+                }
                 return Some(NewTrial { tenant, trial });
             }
         }
@@ -163,17 +162,14 @@ impl Stages {
             }
             self.set_fact(holds, gateway, Some(stage));
             let changed = evidence::changed(chain, delta, &mut trial.old_backends);
-
-            trial.gateways.insert(
-                gateway.clone(),
-                Canary {
-                    stage,
-                    hash: delta.hash,
-                    changed,
-                    reported_seconds: 0,
-                    progressed_at: context.clock.now,
-                },
-            );
+            let canary = Canary {
+                stage,
+                hash: delta.hash,
+                changed,
+                reported_seconds: 0,
+                progressed_at: context.clock.now,
+            };
+            trial.gateways.insert(gateway.clone(), canary);
         }
         let shards: BTreeSet<_> = trial
             .gateways
@@ -211,7 +207,7 @@ impl Stages {
         shards.iter().copied().min_by_key(|shard| {
             (
                 self.stopping.contains(shard),
-                self.interrupted.get(gateway) != Some(shard),
+                self.last_canaries.get(gateway) != Some(shard),
                 rate(shard) < Some(enough),
                 rate(shard),
             )
@@ -228,12 +224,12 @@ impl Stages {
         let has_result =
             |_: &TenantId, trial: &mut Trial| trial.report.state != StageState::Running;
         let (_, trial) = self.running.extract_if(.., has_result).next()?;
-        self.interrupted.retain(|gateway, _| {
+        self.last_canaries.retain(|gateway, _| {
             !trial.gateways.contains_key(gateway) && context.committed.gateway(gateway).is_some()
         });
         if trial.report.state == StageState::Interrupted {
             let canaries = trial.gateways.iter();
-            self.interrupted
+            self.last_canaries
                 .extend(canaries.map(|(gateway, canary)| (gateway.clone(), canary.stage.canary)));
         }
         *self.counts.entry(trial.report.state).or_default() += 1;
@@ -273,9 +269,9 @@ impl Stages {
             (next != Some(*stage)).then(|| (gateway.clone(), next))
         });
         let changes: Vec<_> = changes.collect();
-        changes
-            .iter()
-            .for_each(|(gateway, stage)| self.set_fact(holds, gateway, *stage));
+        for (gateway, stage) in &changes {
+            self.set_fact(holds, gateway, *stage);
+        }
         !changes.is_empty()
     }
 
@@ -427,12 +423,9 @@ fn lacks_all_backends(context: Context<'_>, key: &ObjectKey) -> bool {
     let Some(route) = RouteKey::of(key) else {
         return false;
     };
-    let parents = context
-        .translation
-        .route_status(&route)
-        .into_iter()
-        .flat_map(|status| &status.parents);
-    let mut rules = parents
+    let mut rules = context
+        .parents_of(&route)
+        .iter()
         .flat_map(|parent| context.translation.rules_of_route(&parent.gateway, &route))
         .peekable();
     rules.peek().is_some()

@@ -25,7 +25,6 @@ use operator_translate::{ServedAs, Translation};
 pub use self::environment::Environment;
 use self::specs::Specs;
 pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
-
 pub(crate) use self::translating::Scope;
 
 /// The objects in their served versions.
@@ -43,7 +42,7 @@ pub(crate) struct Store {
     /// The tenants with a Gateway in an additional pool that stages its changes.
     staged_tenants: BTreeSet<TenantId>,
     /// The Gateways that shards serve from a lost state.
-    adopted: BTreeMap<GatewayKey, ServedAs>,
+    assumed_served: BTreeMap<GatewayKey, ServedAs>,
 }
 
 /// A version that the index gets without an event.
@@ -87,7 +86,7 @@ impl Store {
             outdated: Dirty::default(),
             rollout: RolloutMode::Direct,
             staged_tenants: BTreeSet::new(),
-            adopted: BTreeMap::new(),
+            assumed_served: BTreeMap::new(),
         }
     }
 
@@ -117,6 +116,8 @@ impl Store {
         RouteKey::of(key).is_some_and(|route| self.model.translation.falls_back(&route))
     }
 
+    /// Whether the changes of a namespace get a stage. Its Tenant decides, then the default
+    /// Tenant, then the pools.
     pub(crate) fn is_staged(&self, namespace: &str) -> bool {
         let index = &self.model.index;
         let mut tenants = index
@@ -191,7 +192,9 @@ impl Store {
     /// rejected or unread. Cost: O(objects).
     pub(crate) fn restore_specs(&mut self, committed: &RoutingSnapshot, unread: &Unread) {
         let (index, outdated) = (&mut self.model.index, &mut self.outdated);
-        self.is_translated &= !self.specs.restore(committed, index, unread, outdated);
+        if self.specs.restore(committed, index, unread, outdated) {
+            self.is_translated = false;
+        }
         outdated.merge(index.set_default_auth_headers(authorizers::default_of(committed)));
     }
 

@@ -33,8 +33,8 @@ impl Footprints {
         subjects: &BTreeSet<ObjectKey>,
         footprint_of: impl Fn(&ObjectKey) -> Option<&'a Footprint>,
     ) -> BTreeSet<ObjectKey> {
-        let (mut all, mut areas, mut references) =
-            (subjects.clone(), Areas::default(), BTreeMap::new());
+        let mut all = subjects.clone();
+        let (mut areas, mut references) = (Areas::default(), BTreeMap::new());
         for (key, footprint) in subjects
             .iter()
             .filter_map(|key| Some((key, footprint_of(key)?)))

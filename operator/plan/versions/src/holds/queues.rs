@@ -23,12 +23,12 @@ pub(crate) struct Queues {
     /// The objects that are in no queue, because they have a new mistake: when it was found, and
     /// its text.
     mistakes: BTreeMap<ObjectKey, (Duration, String)>,
-    interrupted: BTreeMap<ObjectKey, Interrupted>,
+    evidence: BTreeMap<ObjectKey, Evidence>,
 }
 
 /// The evidence that interrupted trials have gathered about the live version of an object.
 #[derive(Debug)]
-pub(crate) struct Interrupted {
+pub(crate) struct Evidence {
     /// For how long they have served it without a sign of harm.
     pub(crate) clean_seconds: u64,
     pub(crate) requests: RouteRequests,
@@ -57,7 +57,7 @@ impl Queues {
     }
 
     pub(super) fn dequeue(&mut self, key: &ObjectKey) {
-        self.interrupted.remove(key);
+        self.evidence.remove(key);
         self.mistakes.remove(key);
         if let Some(queue) = self.by_namespace.get_mut(&key.namespace) {
             queue.objects.remove(key);
@@ -85,16 +85,16 @@ impl Queues {
         due.iter().for_each(|key| self.enqueue(key));
     }
 
-    pub(crate) fn interrupted(&self, key: &ObjectKey) -> Option<&Interrupted> {
-        self.interrupted.get(key)
+    pub(crate) fn evidence(&self, key: &ObjectKey) -> Option<&Evidence> {
+        self.evidence.get(key)
     }
 
-    pub(crate) fn take_interrupted(&mut self, key: &ObjectKey) -> Option<Interrupted> {
-        self.interrupted.remove(key)
+    pub(crate) fn take_evidence(&mut self, key: &ObjectKey) -> Option<Evidence> {
+        self.evidence.remove(key)
     }
 
-    pub(crate) fn set_interrupted(&mut self, key: &ObjectKey, evidence: Option<Interrupted>) {
-        self.interrupted
+    pub(crate) fn set_evidence(&mut self, key: &ObjectKey, evidence: Option<Evidence>) {
+        self.evidence
             .extend(evidence.map(|evidence| (key.clone(), evidence)));
     }
 

@@ -16,6 +16,7 @@ use super::Leader;
 use crate::batch_members::may_be_member;
 use crate::batches;
 use crate::context::Context;
+use crate::footprint::targets_of;
 use crate::holds::{Held, Hold};
 use crate::review::Occasion;
 use crate::store::{Scope, Store, Switch};
@@ -31,25 +32,17 @@ impl Leader {
         unread_has_changed: bool,
     ) -> Update {
         let mut follow_up = follow_up(store.kept(), &events);
-        let (mut admitted, mut held, mut deleted) = (
-            Vec::with_capacity(events.len()),
-            BTreeSet::new(),
-            BTreeSet::new(),
-        );
+        let mut admitted = Vec::with_capacity(events.len());
+        let (mut held, mut deleted) = (BTreeSet::new(), BTreeSet::new());
         let mut shifted = Vec::new();
         for event in events {
             let key = event.key();
             if let Event::Apply(object) = &event
                 && self.holds.contains(&key)
+                && let Some(mut switch) = self.shift_weights(store, &key, &object.meta().stored.0)
             {
-                let meta = object.meta();
-                shifted.extend(
-                    self.shift_weights(store, &key, &meta.stored.0)
-                        .map(|switch| Switch {
-                            author: author(meta),
-                            ..switch
-                        }),
-                );
+                switch.author = author(object.meta());
+                shifted.push(switch);
             }
             let context = Context::new(committed, store, self.clock);
             self.note_event(context, &key, &event);
@@ -78,12 +71,7 @@ impl Leader {
                     admitted.extend(Switch::to(&key, store.spec_to_commit(&key)).event());
                 }
             } else {
-                let targets = match &event {
-                    Event::Apply(object) => object.targets(),
-                    Event::Reject(rejected) => &rejected.policy.targets,
-                    Event::Delete(_) | Event::Forget(_) => &[],
-                };
-                self.stages.interrupt_targets_of(&key, targets);
+                self.stages.interrupt_targets_of(&key, targets_of(&event));
                 admitted.push(event);
             }
             // A rejected edit reaches the index, but an earlier hold stays.
@@ -99,7 +87,8 @@ impl Leader {
         if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
             follow_up = FollowUp::Reconcile;
         }
-        (update.outcome.held, update.outcome.follow_up) = (held, follow_up);
+        update.outcome.held = held;
+        update.outcome.follow_up = follow_up;
         update
     }
 
@@ -141,13 +130,13 @@ impl Leader {
             }
             self.holds.set_hold(&mate, Hold::Batch);
         }
-        let evidence = self.holds.queues_mut().take_interrupted(key);
+        let evidence = self.holds.queues_mut().take_evidence(key);
         let old = self.holds.remove(key);
         let evidence = evidence.filter(|_| old.as_ref().is_some_and(|old| old.live == live));
         let hold = match old.as_ref().map(|old| &old.hold) {
             Some(Hold::Pinned(pin)) if keeps_pin(pin, &new) => Some(Hold::Pinned(pin.clone())),
             _ if may_wait && new.exists() => {
-                self.reason_to_wait(context, key, old.as_ref(), (&live, &new))
+                self.reason_to_wait(context, key, old.as_ref(), &live, &new)
             }
             _ => None,
         };
@@ -157,17 +146,19 @@ impl Leader {
         self.batches.note_member(context, &self.holds, key, &new);
         let Some(hold) = hold else { return false };
         self.holds.hold(key, live, author, hold);
-        self.holds.queues_mut().set_interrupted(key, evidence);
+        self.holds.queues_mut().set_evidence(key, evidence);
         true
     }
 
-    /// The batch or the stage for which a new live version waits.
+    /// The batch or the stage for which a new live version waits. Its spec `live` matters only
+    /// for the comparison with an `old` hold.
     pub(super) fn reason_to_wait(
         &self,
         context: Context<'_>,
         key: &ObjectKey,
         old: Option<&Held>,
-        (live, new): (&Spec, &Version),
+        live: &Spec,
+        new: &Version,
     ) -> Option<Hold> {
         let served = context.committed_version(key);
         let has_left_batch = old.is_some_and(|old| old.hold.is_staged() && old.live == *live);

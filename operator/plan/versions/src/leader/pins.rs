@@ -54,23 +54,20 @@ impl Leader {
             .note_rollback(rollback, !selection.earlier.is_empty());
         let mut switches = self.pin(context, rollback, selection);
         // This Rollback may have taken the objects from another one that still applies.
-        for (key, other) in context.index.rollbacks() {
-            let is_accepted = self
-                .rollbacks
-                .result(key)
-                .is_some_and(|result| !result.is_refused);
+        for (other_key, other) in context.index.rollbacks() {
+            let result = self.rollbacks.result(other_key);
             if !unpinned.is_empty()
-                && key.namespace == rollback.namespace
-                && key != rollback
-                && is_accepted
+                && other_key.namespace == rollback.namespace
+                && other_key != rollback
+                && result.is_some_and(|result| !result.is_refused)
                 && let (_, Some(mut selection)) =
                     rollbacks::resolve(self.review.comparer(context, &self.holds), other)
             {
                 selection.earlier.retain(|key, _| unpinned.remove(key));
                 if !selection.earlier.is_empty() {
-                    self.review.note_rollback(key, true);
+                    self.review.note_rollback(other_key, true);
                 }
-                switches.extend(self.pin(context, key, selection));
+                switches.extend(self.pin(context, other_key, selection));
             }
         }
         for key in unpinned {
@@ -139,10 +136,8 @@ impl Leader {
         let is_own = |namespace: &str| context.index.tenant_of(namespace) == tenant;
         let revision = chain.active().max(committed.history().oldest(is_own)?);
         check_revision(committed, revision, is_own).ok()?;
-        let (earlier, batches) = (
-            committed.history().at(revision, is_own),
-            store.specs().batches(),
-        );
+        let earlier = committed.history().at(revision, is_own);
+        let batches = store.specs().batches();
         let batch = batches.id(&key);
         let mates = earlier.keys().copied().filter(|other| {
             **other != key
@@ -158,19 +153,13 @@ impl Leader {
             .iter()
             .map(|switch| (switch.key.clone(), switch.spec.clone()));
         let comparer = self.review.comparer(context, &self.holds);
-        if is_served_unchanged
-            || !comparer
-                .losses_with(&versions.collect(), None)
-                .lines
-                .is_empty()
-        {
+        let losses = || comparer.losses_with(&versions.collect(), None);
+        if is_served_unchanged || !losses().lines.is_empty() {
             return None;
         }
         for Switch { key, .. } in &switches {
-            let (digest, cause) = (
-                self.holds.live_version(context.store, key).digest(),
-                cause.to_owned(),
-            );
+            let digest = self.holds.live_version(context.store, key).digest();
+            let cause = cause.to_owned();
             let hold = Hold::Pinned(Pin::Reverted { digest, cause });
             self.holds.hold(key, store.spec_to_commit(key), None, hold);
         }

@@ -177,9 +177,7 @@ impl<'a> HoldReport<'a> {
         if !can_be_held(key) || !context.has_history() || self.store.specs().is_omitted(key) {
             return None;
         }
-        let hold = self
-            .leader
-            .reason_to_wait(context, key, None, (&None, new))?;
+        let hold = self.leader.reason_to_wait(context, key, None, &None, new)?;
         Some(reason(&hold))
     }
 

@@ -53,8 +53,10 @@ impl Leader {
         committed: &RoutingSnapshot,
         shards_of: ShardsOf<'_, '_>,
     ) -> Option<Update> {
-        let context =
-            Some(Context::new(committed, store, self.clock)).filter(Context::has_history)?;
+        let context = Context::new(committed, store, self.clock);
+        if !context.has_history() {
+            return None;
+        }
         let (holds, footprints) = (&mut self.holds, self.review.footprints());
         self.stages.note_commits(committed, holds, shards_of);
         if let Some(ended) = self.stages.end_next(context, holds, footprints) {
@@ -195,7 +197,8 @@ impl Leader {
         update.outcome.description = "stage passed";
         if ended.withdrawn.is_some() {
             name_tried_objects(&mut update, &ended.switches, "stage: reverted");
-            (update.outcome.reverted, update.outcome.description) = (ended.withdrawn, REVERTED);
+            update.outcome.reverted = ended.withdrawn;
+            update.outcome.description = REVERTED;
         }
         update
     }

@@ -45,7 +45,8 @@ impl Leader {
     /// Gives the store all live versions, as on a follower.
     pub(crate) fn forget(&mut self, store: &mut Store) {
         let old = std::mem::take(self);
-        (self.clock, self.stages) = (old.clock, old.stages.into_results());
+        self.clock = old.clock;
+        self.stages = old.stages.into_results();
         self.switch_without_update(store, &old.holds.into_switches());
     }
 
@@ -155,18 +156,16 @@ fn live_spec_of_pin(
             .as_ref()
             .is_some_and(|stored| generation(stored.bytes.as_deref()) > generation(own.as_deref()))
     };
-    if rejected.is_none() && !is_unread || own != committed_spec(committed, key) && !is_stale() {
+    let has_read_live = rejected.is_none() && !is_unread;
+    // For an unread or invalid object, `own` can be the pinned spec, and not its last valid edit.
+    if has_read_live || (own != committed_spec(committed, key) && !is_stale()) {
         return own;
     }
-    let live: Spec = match (stored, pin) {
-        (Some(stored), _) => stored.bytes.map(Arc::from),
-        (
-            None,
-            Pin::Rollback {
-                is_revived: true, ..
-            },
-        ) if is_unread => None,
-        (None, _) => own.clone(),
+    let was_deleted = matches!(pin, Pin::Rollback { is_revived, .. } if *is_revived);
+    let live: Spec = match stored {
+        Some(stored) => stored.bytes.map(Arc::from),
+        None if was_deleted && is_unread => None,
+        None => own.clone(),
     };
     // An object that was created again has no earlier version.
     let uid = live

@@ -47,10 +47,8 @@ impl Leader {
         new: &Version,
     ) -> Option<Version> {
         let held = self.holds.all().get(key)?;
-        let (old, served) = (
-            held.version(),
-            Version::of(store.spec_to_commit(key).as_deref()),
-        );
+        let old = held.version();
+        let served = Version::of(store.spec_to_commit(key).as_deref());
         // A Rollback can be meant to undo weights, and a batch to change them with other objects.
         let hold_has_weights = held.hold.rollback(key).is_some()
             || old.annotation(BATCH_ANNOTATION) != new.annotation(BATCH_ANNOTATION)

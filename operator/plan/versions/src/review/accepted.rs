@@ -101,7 +101,7 @@ impl Accepted {
 
     /// The list for a pin of an earlier release. It keeps the old digests, because a replica of
     /// that release can lead again during the upgrade.
-    pub(super) fn converted(&self, key: &ObjectKey, old: Vec<u64>) -> Vec<u64> {
+    fn converted(&self, key: &ObjectKey, old: Vec<u64>) -> Vec<u64> {
         // A forced pin of 0.2.0 has accepted all its losses: a further one would have ended it.
         let has_sentences = !old.is_empty() && !old.contains(&MARK);
         let mut new = self.for_pin(key);
@@ -112,5 +112,22 @@ impl Accepted {
             .chain([MARK, COMPLETE_MARK])
             .collect();
         all.into_iter().collect()
+    }
+}
+
+/// The pins of earlier releases stay despite the losses that these did not know.
+pub(super) fn convert_earlier_pins(
+    holds: &mut Holds,
+    group: &BTreeSet<ObjectKey>,
+    comparison: &Comparison,
+) {
+    let losses = std::cell::LazyCell::new(|| Accepted::of(comparison));
+    for key in group {
+        if let Some(mut pin) = of_earlier_release(holds, key).cloned() {
+            if let Pin::Rollback { accepted, .. } = &mut pin {
+                *accepted = losses.converted(key, std::mem::take(accepted));
+            }
+            holds.replace_pin(key, pin);
+        }
     }
 }

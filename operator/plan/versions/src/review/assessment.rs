@@ -202,75 +202,77 @@ impl Comparer<'_> {
             states.push(state_of(&copies.translate_with(&sides[0], settings, false)));
         }
 
-        let (mut partial, mut all_areas, none) = (BTreeSet::new(), BTreeMap::new(), Entries::new());
-        let covering = model.members_covering_changed_hosts(&states);
-        for gateway in covering.keys() {
-            if !states.iter().any(|state| state.contains_key(gateway)) {
-                let entries = self.context.translation.entries_without_rules(gateway);
-                states
-                    .iter_mut()
-                    .for_each(|state| _ = state.insert(gateway.clone(), entries.clone()));
-            }
-        }
-        for gateway in states
-            .iter()
-            .flat_map(State::keys)
-            .cloned()
-            .collect::<BTreeSet<_>>()
-        {
-            let (mut areas, mut differing) = (
-                covering.get(&gateway).cloned().unwrap_or_default(),
-                Areas::default(),
-            );
-            let reference = states[0].get(&gateway).unwrap_or(&none);
-            for other in states[1..]
-                .iter()
-                .map(|state| state.get(&gateway).unwrap_or(&none))
-            {
-                let between = Areas::between(reference, other);
-                differing.extend(&between);
-                if Areas::changes_restrictions_or_routing(reference, other) {
-                    areas.extend(&between);
-                }
-            }
-            let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects.len();
-            let (mut neighbours, is_complete) =
-                self.neighbours(&gateway, &areas, &copies, routes_max);
-            // A new listener can have taken the requests of a rule that would otherwise win. Only the
-            // second rule needs these, so the limit does not make a restriction unknown.
-            if self.replaced.has_listener_of(&gateway) {
-                let areas = areas.with_longer_paths();
-                neighbours.extend(self.neighbours(&gateway, &areas, &copies, routes_max).0);
-            }
-            for entries in states
-                .iter_mut()
-                .filter_map(|state| state.get_mut(&gateway))
-            {
-                entries.extend(neighbours.clone());
-            }
-            partial.extend((!is_complete || copies.is_partial).then(|| gateway.clone()));
-            all_areas.insert(gateway, differing);
-        }
-        if covering.keys().any(|member| partial.contains(member)) {
-            partial.extend(
-                all_areas
-                    .keys()
-                    .filter(|gateway| !SharedHost::changed(gateway, &states).is_empty())
-                    .cloned(),
-            );
-        }
+        let (differing, partial) = self.add_neighbours(&mut states, &copies, subjects.len());
         model.set_host_owners(&mut states);
         let live_without_dropped = states.pop_if(|_| has_dropped_rule);
         let mut states = states.into_iter();
         Assessment {
             live: states.next().unwrap_or_default(),
             live_without_dropped,
-
             mixture: states.next().unwrap_or_default(),
             alternative: states.next(),
-            differing: all_areas,
+            differing,
             partial,
         }
+    }
+
+    /// Adds the unchanged rules that compete for the requests in which some states differ. The
+    /// first state is the live one. Returns [`Assessment::differing`] and [`Assessment::partial`].
+    fn add_neighbours(
+        &self,
+        states: &mut [State],
+        copies: &Neighbourhood,
+        subjects: usize,
+    ) -> (BTreeMap<GatewayKey, Areas>, BTreeSet<GatewayKey>) {
+        let model = self.context.store.model();
+        let covering = model.members_covering_changed_hosts(states);
+        for gateway in covering.keys() {
+            if !states.iter().any(|state| state.contains_key(gateway)) {
+                let entries = self.context.translation.entries_without_rules(gateway);
+                for state in &mut *states {
+                    state.insert(gateway.clone(), entries.clone());
+                }
+            }
+        }
+        let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects;
+        let (mut by_gateway, mut partial, none) =
+            (BTreeMap::new(), BTreeSet::new(), Entries::new());
+        let gateways: BTreeSet<_> = states.iter().flat_map(State::keys).cloned().collect();
+        for gateway in gateways {
+            let mut areas = covering.get(&gateway).cloned().unwrap_or_default();
+            let mut differing = Areas::default();
+            let live = states[0].get(&gateway).unwrap_or(&none);
+            for state in &states[1..] {
+                let other = state.get(&gateway).unwrap_or(&none);
+                let between = Areas::between(live, other);
+                differing.extend(&between);
+                if Areas::changes_restrictions_or_routing(live, other) {
+                    areas.extend(&between);
+                }
+            }
+            let (mut neighbours, is_complete) =
+                self.neighbours(&gateway, &areas, copies, routes_max);
+            // A new listener can have taken the requests of a rule that would otherwise win. Only
+            // the second rule needs these, so the limit does not make a restriction unknown.
+            if self.replaced.has_listener_of(&gateway) {
+                let areas = areas.with_longer_paths();
+                neighbours.extend(self.neighbours(&gateway, &areas, copies, routes_max).0);
+            }
+            for state in &mut *states {
+                if let Some(entries) = state.get_mut(&gateway) {
+                    entries.extend(neighbours.clone());
+                }
+            }
+            if !is_complete || copies.is_partial {
+                partial.insert(gateway.clone());
+            }
+            by_gateway.insert(gateway, differing);
+        }
+        if covering.keys().any(|member| partial.contains(member)) {
+            let changes_hosts = |key: &&GatewayKey| !SharedHost::changed(key, &*states).is_empty();
+            partial.extend(by_gateway.keys().filter(changes_hosts).cloned());
+        }
+        (by_gateway, partial)
     }
 
     /// The entries of the other routes in some areas, and whether these are all. Cost: O(rules of

@@ -15,7 +15,7 @@ use crate::mistakes;
 
 /// How a request has left its committed route.
 #[derive(Clone, Copy)]
-struct Change<'a> {
+struct Diversion<'a> {
     committed: &'a Outcome,
     difference: &'a Difference,
     /// Whether the rule that gets it in the mixture fails, and has not failed for it before.
@@ -113,11 +113,8 @@ impl Comparer<'_> {
         });
         let stays_pinned = |key: &ObjectKey| self.holds.is_pinned(key) && !may_end(key);
         let causes = comparison.differences.iter().filter_map(|difference| {
-            let (committed, live, mixture) = (
-                difference.third.as_ref()?,
-                &difference.before,
-                &difference.after,
-            );
+            let committed = difference.third.as_ref()?;
+            let (live, mixture) = (&difference.before, &difference.after);
             let interruption = Interruption::of(committed, live, mixture)?;
             // The pin diverts the request on purpose, and no other release would bring it back.
             if mixture.is_served()
@@ -132,13 +129,13 @@ impl Comparer<'_> {
             let failing = failing_matches(mixed_state, difference);
             let begins_to_fail =
                 failing.is_some() && failing != failing_matches(committed_state, difference);
-            let change = Change {
+            let diversion = Diversion {
                 committed,
                 difference,
                 begins_to_fail,
             };
             let is_own =
-                |key| interruption == Interruption::Settings || self.is_own_change(key, change);
+                |key| interruption == Interruption::Settings || self.is_own_change(key, diversion);
             // The tenants of a Gateway must not be able to release each other's changes. So another
             // tenant ends only a stage without a mistake, and only if requests would fail.
             let candidates = self.candidates(group, difference, interruption);
@@ -147,7 +144,7 @@ impl Comparer<'_> {
                 // The live version of a pinned object is known to be bad, so only an outage is worse.
                 Some(Hold::Pinned(_)) => {
                     let is_its_namespace = |namespace: &str| namespace == key.namespace.as_str();
-                    is_outage && self.is_change_of(is_its_namespace, key, change)
+                    is_outage && self.is_change_of(is_its_namespace, key, diversion)
                 }
                 Some(Hold::Queued | Hold::Trial) => {
                     is_own(key) || is_outage && !has_mistake.contains(key)
@@ -161,15 +158,15 @@ impl Comparer<'_> {
     }
 
     /// Whether the tenant of an object, or that of the Gateway, has taken a request from its route.
-    fn is_own_change(&self, key: &ObjectKey, change: Change<'_>) -> bool {
+    fn is_own_change(&self, key: &ObjectKey, diversion: Diversion<'_>) -> bool {
         let tenants = [
             self.context.tenant_of(key),
             self.context
                 .translation
-                .tenant(&change.difference.request.gateway),
+                .tenant(&diversion.difference.request.gateway),
         ];
         let is_own = |namespace: &str| tenants.contains(&self.context.index.tenant_of(namespace));
-        self.is_change_of(is_own, key, change)
+        self.is_change_of(is_own, key, diversion)
     }
 
     /// Whether the routes or the listeners of some namespaces have taken a request from its route.
@@ -177,13 +174,13 @@ impl Comparer<'_> {
         &self,
         is_own: impl Fn(&str) -> bool,
         key: &ObjectKey,
-        change: Change<'_>,
+        diversion: Diversion<'_>,
     ) -> bool {
-        let Change {
+        let Diversion {
             committed,
             difference,
             begins_to_fail,
-        } = change;
+        } = diversion;
         let mixture = &difference.after;
         let former = committed.route().filter(|_| !begins_to_fail);
         let mut routes = former.into_iter().chain(mixture.route());
@@ -200,11 +197,9 @@ impl Comparer<'_> {
 
     /// The RouteFilter of a listener also fails the routes of guests.
     fn is_filter_of_listener(&self, key: &ObjectKey, difference: &Difference) -> bool {
-        let has_listeners =
-            |user: ObjectKey| matches!(Kind::of(&user), Some(Kind::Gateway | Kind::ListenerSet));
         Kind::of(key) == Some(Kind::RouteFilter)
             && difference.before.route() == difference.after.route()
-            && self.context.index.dependents(key, None).any(has_listeners)
+            && self.context.listener_owners_using(key).next().is_some()
     }
 
     /// The objects that can cause an interruption, the most probable first.

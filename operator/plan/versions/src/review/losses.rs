@@ -17,7 +17,7 @@ use crate::footprint::Footprint;
 pub(crate) struct Losses {
     /// The losses that no pin has accepted yet, for users.
     pub(crate) lines: BTreeSet<String>,
-    /// With the live objects. It has only the losses of these versions.
+    /// The comparison with the live objects. It has only the losses that these versions cause.
     pub(crate) comparison: Comparison,
 }
 
@@ -46,11 +46,7 @@ impl Comparer<'_> {
                     footprints.get(key)
                 });
         let [mut live, now] = self.versions_of(&group);
-        live.extend(
-            earlier
-                .keys()
-                .map(|key| (key.clone(), self.holds.live_spec(self.context.store, key))),
-        );
+        live.extend(self.live_versions(earlier));
         let result: VersionSet = now.clone().into_iter().chain(earlier.clone()).collect();
         let assessment = self.assess(&group, [&live, &result], None);
         let mut losses = Losses {
@@ -118,13 +114,9 @@ impl Comparer<'_> {
     /// The requests that were served at a revision and are served now, and that these versions
     /// would not serve. A Rollback does not bring back the listeners of that revision.
     pub(crate) fn unserved_with(&self, earlier: &VersionSet, revision: Revision) -> Vec<String> {
-        let changed = self
-            .context
-            .committed
-            .history()
-            .at(revision, |_| true)
-            .into_iter();
+        let changed = self.context.committed.history().at(revision, |_| true);
         let mut then: VersionSet = changed
+            .into_iter()
             .filter(|(key, _)| matches!(Kind::of(key), Some(Kind::Gateway | Kind::ListenerSet)))
             .map(|(key, spec)| (key.clone(), spec.map(Into::into)))
             .collect();
@@ -133,10 +125,7 @@ impl Comparer<'_> {
         }
         then.extend(earlier.clone());
         let group = earlier.keys().cloned().collect();
-        let live = earlier
-            .keys()
-            .map(|key| (key.clone(), self.holds.live_spec(self.context.store, key)))
-            .collect();
+        let live = self.live_versions(earlier);
         let states = self.assess(&group, [&live, earlier], Some(&then));
         let comparison = states.compare_served(&states.mixture, states.alternative.as_ref());
         let lines = comparison.differences.iter().filter_map(|difference| {
@@ -149,6 +138,14 @@ impl Comparer<'_> {
             ))
         });
         lines.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    fn live_versions(&self, earlier: &VersionSet) -> VersionSet {
+        let live_spec = |key| self.holds.live_spec(self.context.store, key);
+        earlier
+            .keys()
+            .map(|key| (key.clone(), live_spec(key)))
+            .collect()
     }
 
     /// The SecurityPolicies that can apply to these objects, and have changed since a revision. A
@@ -196,13 +193,14 @@ fn line(difference: &Difference, loss: &Loss, namespaces: &BTreeSet<&str>) -> St
                 .is_some_and(|route| is_visible(&route.object()))
         })
         .collect();
-    let requests = match own
+    let matches: Vec<_> = own
         .iter()
         .filter_map(|outcome| Some(&outcome.matched.as_ref()?.1))
-        .collect::<Vec<_>>()
-    {
-        matches if matches.is_empty() => format!("port {}", difference.request.port.port),
-        matches => describe(&matches),
+        .collect();
+    let requests = if matches.is_empty() {
+        format!("port {}", difference.request.port.port)
+    } else {
+        describe(&matches)
     };
     let has_own_host = own.len() == difference.routes().iter().flatten().count()
         && difference.request.hostname != "*";

@@ -14,7 +14,7 @@ use super::assessment::active_entries;
 use super::revivals::committed_without_rules;
 use super::{Occasion, Review};
 use crate::context::Context;
-use crate::footprint::gateways_without_all_rules;
+use crate::footprint::{gateways_without_all_rules, targets_of};
 use crate::holds::{Hold, Holds};
 use crate::update::Update;
 
@@ -25,12 +25,9 @@ impl Review {
         let kind = Kind::of(key);
         self.may_have_lost_requests |=
             matches!(event, Event::Delete(_)) && kind != Some(Kind::EndpointSlice);
-        let new = match event {
-            _ if self.footprints.is_empty() => return,
-            Event::Apply(object) => object.targets(),
-            Event::Reject(rejected) => &rejected.policy.targets,
-            Event::Delete(_) | Event::Forget(_) => &[],
-        };
+        if self.footprints.is_empty() {
+            return;
+        }
         // A dropped rule has no entry, but hides other rules in the live state until it ends.
         for gateway in RouteKey::of(key)
             .iter()
@@ -54,10 +51,12 @@ impl Review {
             .extension(key)
             .into_iter()
             .flat_map(Object::targets);
-        let targets = old.chain(new).map(|target| match target.selector {
-            Some(_) => namespace.clone(),
-            None => target.key_in(&key.namespace),
-        });
+        let targets = old
+            .chain(targets_of(event))
+            .map(|target| match target.selector {
+                Some(_) => namespace.clone(),
+                None => target.key_in(&key.namespace),
+            });
         let mut inputs: Vec<_> = targets.collect();
         // A held policy refers to this key if it has a selector for such objects.
         inputs.push(ObjectKey::new(&key.group, &key.kind, &key.namespace, ""));
@@ -122,7 +121,7 @@ impl Review {
             .iter()
             .filter(|route| context.translation.falls_back(route));
         self.marked.extend(fallbacks.map(RouteKey::object));
-        self.note_ingresses_near(context, update);
+        self.mark_ingresses_near(context, update);
         // A stage, a Rollback and a reversal take requests away on purpose.
         let is_remembered = |key: &GatewayEntryKey| match (occasion, key) {
             (Occasion::Stage | Occasion::Reconciliation, _) => false,
@@ -246,7 +245,7 @@ impl Review {
 
     /// Marks the held Ingresses whose hosts overlap those of a changed member of a shared address.
     /// One can get the requests of the other.
-    fn note_ingresses_near(&mut self, context: Context<'_>, update: &Update) {
+    fn mark_ingresses_near(&mut self, context: Context<'_>, update: &Update) {
         if self.footprints.is_empty()
             || self
                 .footprints

@@ -12,7 +12,7 @@ use crate::holds::Hold;
 impl Comparer<'_> {
     /// The objects whose earlier versions violate the rule. In each difference, `before` is the
     /// live state, and `after` is the mixture.
-    pub(super) fn culprits(
+    pub(super) fn causes_of_losses(
         &self,
         group: &BTreeSet<ObjectKey>,
         comparison: &Comparison,
@@ -52,6 +52,7 @@ impl Comparer<'_> {
         culprits
     }
 
+    /// The objects of the group whose earlier versions can cause a loss.
     pub(super) fn suspects<'g>(
         &self,
         group: &'g BTreeSet<ObjectKey>,

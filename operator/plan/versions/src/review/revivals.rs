@@ -3,16 +3,14 @@
 //! The live objects cannot tell, because they lack the route, and GitOps deletes its policy as
 //! unused. So the committed entries are the reference.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
-use api_snapshot::hold::Pin;
 use api_snapshot::{GatewayEntryKey, RoutingSnapshot};
 use operator_effects::{Entries, Guard, Outcome, State, Subject};
 use operator_last_good::committed::committed_entries;
 
 use super::{Comparer, Occasion};
-use crate::holds::Hold;
 use crate::update::Update;
 
 impl Comparer<'_> {
@@ -42,12 +40,7 @@ impl Comparer<'_> {
         }
         let mut rules = State::new();
         for route in self.revived_routes() {
-            let parents = self
-                .context
-                .translation
-                .route_status(&route)
-                .into_iter()
-                .flat_map(|status| &status.parents);
+            let parents = self.context.parents_of(&route).iter();
             for gateway in parents
                 .map(|parent| &parent.gateway)
                 .filter(|gateway| may_have_changed(gateway))
@@ -59,31 +52,25 @@ impl Comparer<'_> {
                     .extend(own.filter(|(key, _)| matches!(key, GatewayEntryKey::Rule(..))));
             }
         }
-        let with = |others: &dyn Fn(&GatewayKey) -> Entries| {
-            rules
-                .iter()
-                .map(|(gateway, rules)| {
-                    (
-                        gateway.clone(),
-                        others(gateway).into_iter().chain(rules.clone()).collect(),
-                    )
-                })
-                .collect::<BTreeMap<_, _>>()
+        let with_rules = |others: &dyn Fn(&GatewayKey) -> Entries| {
+            let mut state = State::new();
+            for (gateway, rules) in &rules {
+                let mut entries = others(gateway);
+                entries.extend(rules.clone());
+                state.insert(gateway.clone(), entries);
+            }
+            state
         };
-        let before = with(&|gateway| committed_without_rules(self.context.committed, gateway));
-        let after = with(&|gateway| {
-            let kept = self
-                .context
-                .store
-                .kept()
-                .entries_of(gateway)
-                .filter(|(key, _)| !matches!(key, GatewayEntryKey::Rule(..)));
-            self.context
-                .translation
-                .entries_without_rules(gateway)
-                .into_iter()
-                .chain(kept.map(|(key, entry)| (key.clone(), entry.clone())))
-                .collect()
+        let context = self.context;
+        let before = with_rules(&|gateway| committed_without_rules(context.committed, gateway));
+        let after = with_rules(&|gateway| {
+            let mut entries = context.translation.entries_without_rules(gateway);
+            for (key, entry) in context.store.kept().entries_of(gateway) {
+                if !matches!(key, GatewayEntryKey::Rule(..)) {
+                    entries.insert(key.clone(), entry.clone());
+                }
+            }
+            entries
         });
         let checks_clients = |outcome: &Outcome| outcome.guards.iter().any(Guard::controls_access);
         let opened = Subject::new(&before, &after)
@@ -102,16 +89,18 @@ impl Comparer<'_> {
     }
 
     fn revived_routes(&self) -> Vec<RouteKey> {
-        let is_forced = |key: &ObjectKey, name: &str| {
-            let rollback = self
-                .context
-                .index
-                .rollbacks()
-                .get(&Kind::Rollback.object(&key.namespace, name));
+        let is_forced = |key: &ObjectKey| {
+            let rollback = self.context.index.rollbacks().get(key);
             rollback.is_some_and(|rollback| rollback.spec.force)
         };
-        let revived = self.holds.all().iter().filter(|(key, held)| {
-            held.live.is_none() && matches!(&held.hold, Hold::Pinned(Pin::Rollback { name, .. }) if !is_forced(key, name))
+        let deleted = self
+            .holds
+            .all()
+            .iter()
+            .filter(|(_, held)| held.live.is_none());
+        let revived = deleted.filter(|(key, held)| {
+            let rollback = held.hold.rollback(key);
+            rollback.is_some_and(|rollback| !is_forced(&rollback))
         });
         let routes = revived.flat_map(|(key, _)| {
             let derived = (Kind::of(key) == Some(Kind::Ingress))

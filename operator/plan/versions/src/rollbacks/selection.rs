@@ -33,6 +33,8 @@ pub struct Selection {
     pub(crate) accepted: Accepted,
 }
 
+/// Checks that the history has the specs of some namespaces at a revision.
+///
 /// # Errors
 /// Why the specs of these namespaces at a revision are unknown, with the fix.
 pub fn check_revision(

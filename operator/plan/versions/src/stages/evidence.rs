@@ -10,7 +10,7 @@ use api_snapshot::{GatewayChain, GatewayDelta, GatewayEntry, GatewayEntryKey, de
 use operator_scaling::ShardReports;
 use operator_slo::stage::{Changed, Verdict, judge};
 
-use super::trial::Trial;
+use super::trial::{Canary, Trial};
 
 /// Duration of a trial that does not fail.
 const SECONDS: u64 = 15;
@@ -22,7 +22,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 pub(super) type Observations<'a> = BTreeMap<&'a GatewayKey, BTreeMap<ShardId, &'a Observation>>;
 
-/// Also adds the backends of the entries that the delta replaces.
+/// Returns the routes that a delta changes. Adds the backends of the rules that it replaces to
+/// `old_backends`.
 pub(super) fn changed(
     chain: &GatewayChain,
     delta: &GatewayDelta,
@@ -38,7 +39,12 @@ pub(super) fn changed(
                 .or_default()
                 .extend(old.iter().flat_map(GatewayEntry::backends).cloned());
             changed.routes.insert(route);
-            changed.moves_requests |= !matches!((&old, &new), (Some(GatewayEntry::Rule(old)), Some(GatewayEntry::Rule(new))) if old.matches == new.matches && old.attachments == new.attachments);
+            changed.moves_requests |= match (&old, &new) {
+                (Some(GatewayEntry::Rule(old)), Some(GatewayEntry::Rule(new))) => {
+                    old.matches != new.matches || old.attachments != new.attachments
+                }
+                _ => true,
+            };
             continue;
         }
         for entry in old.iter().chain(&new) {
@@ -67,6 +73,7 @@ pub(super) fn observations(reports: &ShardReports) -> Observations<'_> {
 }
 
 impl Trial {
+    /// Returns the state of the trial after these reports, with its message.
     pub(super) fn judge(
         &mut self,
         observations: &Observations<'_>,
@@ -80,45 +87,17 @@ impl Trial {
             let mut others = observations.get(gateway).cloned().unwrap_or_default();
             others.retain(|_, observation| observation.after == after);
             let own = others.remove(&shard).filter(|own| own.serving > after);
-            let (seconds, heard_at) = (canary.reported_seconds, canary.progressed_at);
-            match own {
-                Some(own) if own.seconds > seconds => {
-                    (canary.reported_seconds, canary.progressed_at) = (own.seconds, now);
-                }
-                Some(own) if own.seconds < seconds => {
-                    return (
-                        StageState::Reverted,
-                        format!("{shard} has restarted while it served the change"),
-                    );
-                }
-                _ if now < heard_at + SILENCE_MAX => {}
-                // The change is not the cause if the other shards are silent too.
-                _ if others.is_empty() && !reports.contains_key(&shard) => {
-                    return (StageState::Interrupted, "the shards do not report".into());
-                }
-                _ => {
-                    return (
-                        StageState::Reverted,
-                        format!(
-                            "{shard} has not reported on the change for {} s",
-                            SILENCE_MAX.as_secs()
-                        ),
-                    );
-                }
+            let are_all_silent = others.is_empty() && !reports.contains_key(&shard);
+            if let Some(result) = canary.note_progress(own, are_all_silent, now) {
+                return result;
             }
             let Some(own) = own else { continue };
-            let mut verdict = judge(
-                &canary.changed,
-                own,
-                &others.into_values().collect::<Vec<_>>(),
-                count,
-            );
-            (sum.canary, sum.baseline) = (
-                sum.canary.plus(verdict.canary),
-                sum.baseline.plus(verdict.baseline),
-            );
-            // Otherwise, a change that always fails would never be reverted on a Gateway that gets
-            // another change every few seconds.
+            let others: Vec<_> = others.into_values().collect();
+            let mut verdict = judge(&canary.changed, own, &others, count);
+            sum.canary = sum.canary.plus(verdict.canary);
+            sum.baseline = sum.baseline.plus(verdict.baseline);
+            // The requests of interrupted trials count too. Otherwise, a change that always fails
+            // would never be reverted on a Gateway that gets another change every few seconds.
             let tests = (verdict.routes.len() + 1) * count;
             for (route, mut requests) in verdict.routes {
                 let place = (gateway.clone(), route);
@@ -207,5 +186,36 @@ impl Trial {
                 ),
             ),
         }
+    }
+}
+
+impl Canary {
+    /// Notes the report of its shard. Returns a result if that has restarted, or stays silent.
+    fn note_progress(
+        &mut self,
+        own: Option<&Observation>,
+        are_all_silent: bool,
+        now: Duration,
+    ) -> Option<(StageState, String)> {
+        let shard = self.stage.canary;
+        let failure = match own {
+            Some(own) if own.seconds > self.reported_seconds => {
+                (self.reported_seconds, self.progressed_at) = (own.seconds, now);
+                return None;
+            }
+            Some(own) if own.seconds < self.reported_seconds => {
+                format!("{shard} has restarted while it served the change")
+            }
+            _ if now < self.progressed_at + SILENCE_MAX => return None,
+            // The change is not the cause if the other shards are silent too.
+            _ if are_all_silent => {
+                return Some((StageState::Interrupted, "the shards do not report".into()));
+            }
+            _ => format!(
+                "{shard} has not reported on the change for {} s",
+                SILENCE_MAX.as_secs()
+            ),
+        };
+        Some((StageState::Reverted, failure))
     }
 }

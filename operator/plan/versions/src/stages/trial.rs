@@ -15,7 +15,7 @@ use operator_slo::stage::Changed;
 
 use crate::context::Context;
 use crate::footprint::Footprints;
-use crate::holds::{Hold, Holds, Interrupted, RouteRequests};
+use crate::holds::{Evidence, Hold, Holds, RouteRequests};
 use crate::store::Switch;
 
 /// The changes of one tenant on their canary shards.
@@ -86,7 +86,7 @@ impl Trial {
             state: StageState::Running,
             message: "no figures yet".into(),
         };
-        let earlier = objects.iter().map(|key| holds.queues().interrupted(key));
+        let earlier = objects.iter().map(|key| holds.queues().evidence(key));
         let clean_seconds = earlier
             .clone()
             .map(|earlier| earlier.map_or(0, |earlier| earlier.clean_seconds));
@@ -189,7 +189,7 @@ impl Trial {
                 holds.set_hold(key, Hold::Pinned(Pin::Reverted { digest, cause }));
             } else {
                 holds.set_hold(key, Hold::Queued);
-                let evidence = Interrupted {
+                let evidence = Evidence {
                     clean_seconds: self.clean_seconds.unwrap_or(self.earlier_seconds),
                     // After a failure, the next trial lacks the culprits, which may have caused the errors.
                     requests: by_object
@@ -197,7 +197,7 @@ impl Trial {
                         .filter(|_| *state == StageState::Interrupted)
                         .unwrap_or_default(),
                 };
-                holds.queues_mut().set_interrupted(key, Some(evidence));
+                holds.queues_mut().set_evidence(key, Some(evidence));
             }
             if holds.contains(key) {
                 switches.push(Switch::to(key, context.store.spec_to_commit(key)));

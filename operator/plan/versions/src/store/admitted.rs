@@ -59,17 +59,17 @@ impl Store {
         committed: &RoutingSnapshot,
         adopted: BTreeMap<GatewayKey, ServedAs>,
     ) {
-        self.adopted = adopted;
+        self.assumed_served = adopted;
         self.restore_served(committed);
     }
 
     pub(crate) fn assumed_served(&self) -> &BTreeMap<GatewayKey, ServedAs> {
-        &self.adopted
+        &self.assumed_served
     }
 
     fn restore_served(&mut self, committed: &RoutingSnapshot) {
         let pools = pool_names(committed);
-        let mut served = self.adopted.clone();
+        let mut served = self.assumed_served.clone();
         served.extend(live_gateways(committed).filter_map(|(key, _)| {
             let spec = committed_gateway(committed, key)?;
             let pool = committed_pool(committed, key).and_then(|number| pools.get(&number));

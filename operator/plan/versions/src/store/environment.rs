@@ -84,7 +84,7 @@ impl<'a> Environment<'a> {
     /// `adopted`.
     pub fn retain_assumed(self, adopted: &BTreeSet<GatewayKey>) {
         self.0
-            .adopted
+            .assumed_served
             .retain(|gateway, _| adopted.contains(gateway));
     }
 }

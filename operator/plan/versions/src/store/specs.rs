@@ -154,7 +154,8 @@ impl Specs {
         outdated: &mut Dirty,
     ) -> bool {
         index.set_level(committed.level());
-        let mut has_changed = std::mem::replace(&mut self.level, committed.level()) != self.level;
+        let mut has_changed = self.level != committed.level();
+        self.level = committed.level();
         if has_changed {
             for mut object in self.above_first_level.values().cloned() {
                 object.limit_to(self.level);
@@ -193,7 +194,7 @@ impl Specs {
             let found = match own {
                 Some(own) => {
                     let of_pin = live_spec_in_pin(committed, &key);
-                    self.replacement_for_own(&key, &own, (bytes, of_pin.as_deref()), is_rejected)
+                    self.replacement_for_own(&key, &own, bytes, of_pin.as_deref(), is_rejected)
                 }
                 None if is_rejected && !api::mutation::Mutation::ForgetLastValid.is_active() => {
                     read(&key, bytes)
@@ -248,9 +249,10 @@ impl Specs {
         &mut self,
         key: &ObjectKey,
         own: &Arc<[u8]>,
-        (committed, of_pin): (&Arc<[u8]>, Option<&[u8]>),
+        committed: &Arc<[u8]>,
+        of_pin: Option<&[u8]>,
         is_rejected: bool,
-    ) -> Option<Version> {
+    ) -> Option<Decoded> {
         let (own_generation, own_identity) = stored::summary(own)?;
         let (generation, identity) = stored::summary(committed)?;
         if is_rejected && generation > own_generation {
@@ -369,7 +371,7 @@ impl Specs {
 }
 
 /// An object and its stored spec.
-type Version = (Object, Option<Arc<[u8]>>);
+type Decoded = (Object, Option<Arc<[u8]>>);
 
 /// The live version that the last leader has stored with the pin of an object.
 fn live_spec_in_pin(committed: &RoutingSnapshot, key: &ObjectKey) -> Option<Vec<u8>> {
@@ -390,12 +392,12 @@ fn secret_of(fact: FactKey) -> Option<ObjectKey> {
     (Kind::of(&object) == Some(Kind::Secret)).then_some(object)
 }
 
-fn read(key: &ObjectKey, bytes: &Arc<[u8]>) -> Option<Version> {
+fn read(key: &ObjectKey, bytes: &Arc<[u8]>) -> Option<Decoded> {
     let object = decode_stored(key, bytes)?;
     Some((object, Some(Arc::clone(bytes))))
 }
 
-fn with_identity(key: &ObjectKey, bytes: &Arc<[u8]>, identity: &Identity) -> Option<Version> {
+fn with_identity(key: &ObjectKey, bytes: &Arc<[u8]>, identity: &Identity) -> Option<Decoded> {
     let bytes = stored::with_identity(bytes, identity)?;
     read(key, &bytes)
 }

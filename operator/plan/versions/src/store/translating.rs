@@ -42,13 +42,10 @@ impl Store {
     ) -> Update {
         // Only the conversion tells which Ingresses wait.
         let dirty = self.convert_ingresses(Scope::All);
-        let (kept, guests) = {
-            let unreadable = self.unreadable(committed, unread, is_held);
-            (
-                admitted::objects_that_keep_room(&unreadable, &self.model.translation),
-                unreadable.guests(),
-            )
-        };
+        let unreadable = self.unreadable(committed, unread, is_held);
+        let kept = admitted::objects_that_keep_room(&unreadable, &self.model.translation);
+        let guests = unreadable.guests();
+        drop(unreadable);
         self.model.translation.keep_room(kept);
         self.model.translation.assume_guests(guests);
         self.translate_converted(Scope::All, dirty)
@@ -66,11 +63,11 @@ impl Store {
         if scope == Scope::All {
             let had_routes = std::mem::replace(&mut self.is_translated, true);
             let all = if had_routes {
-                Dirty::all_but_routes
+                Dirty::all_but_routes(index)
             } else {
-                Dirty::all
+                Dirty::all(index)
             };
-            let changed = std::mem::replace(&mut dirty, all(index));
+            let changed = std::mem::replace(&mut dirty, all);
             dirty.merge(changed);
         }
         let pool = translation.settings().pool.as_ref();
