@@ -1,5 +1,6 @@
 //! The pages for users are complete, and their links have targets.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -97,6 +98,22 @@ fn each_task_has_a_manifest_a_request_its_output_and_the_usual_mistake() {
             assert!(text.contains(part), "{} lacks {part:?}", page.display());
         }
     }
+}
+
+#[test]
+fn the_list_of_all_tasks_has_each_task_of_the_summary() {
+    let linked = |page: &str, from: &str, to: &str| -> BTreeSet<PathBuf> {
+        let page = root().join(page);
+        let text = fs::read_to_string(&page).unwrap();
+        let section = text.split_once(from).unwrap().1.split(to).next().unwrap();
+        let links = links::relative(section).into_iter();
+        links.map(|link| link.file(&page)).collect()
+    };
+    let mut summary = linked(docs::SUMMARY, "(tasks/README.md)", "\n# ");
+    let list = linked("docs/tasks/README.md", "## All tasks", "\n## ");
+    assert!(summary.len() > 30, "{summary:#?}");
+    summary.retain(|page| !list.contains(page));
+    assert!(summary.is_empty(), "All tasks lacks {summary:#?}");
 }
 
 #[test]
