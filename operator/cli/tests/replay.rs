@@ -162,6 +162,22 @@ fn the_format_of_the_config_map_can_also_show_a_wrong_rewrite() {
 }
 
 #[test]
+fn a_json_format_with_bare_upstream_values_shows_refused_and_retried_requests() {
+    let format = r#"--log-format={"url": "$scheme://$host", "request": "$request", "status": $status, "tries": $upstream_status, "to": "$proxy_upstream_name"}"#;
+    for (status, tries, expected) in [
+        (200, "502, 200", "equal"),
+        (403, "-", "opened"),
+        (403, "", "opened"),
+    ] {
+        let log = format!(
+            r#"{{"url": "http://shop.test", "request": "GET /a HTTP/1.1", "status": {status}, "tries": {tries}, "to": "shop-web-80"}}"#
+        );
+        let (_, summary) = replay(&shop(), &log, &[format]);
+        assert_eq!(verdicts(&summary), expected, "{summary}");
+    }
+}
+
+#[test]
 #[rustfmt::skip] // a table
 fn a_line_is_equal_only_if_the_service_and_the_refusal_are() {
     let manifests = [

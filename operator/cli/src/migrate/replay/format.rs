@@ -95,10 +95,12 @@ impl Format {
                 && (has(&["request"]) || has(&["request_method"]) && has(&["request_uri", "uri"])),
             "the format of the log needs $status, and $request or both $request_method and $request_uri; if the log has another format, pass it with --log-format"
         );
-        match serde_json::from_str(&with_quoted_variables(text)) {
-            Ok(object @ Value::Object(_)) => add_leaves("", &object, &mut format.json),
-            _ => format.texts.insert(0, template),
+        if let Ok(object @ Value::Object(_)) = serde_json::from_str(&with_quoted_variables(text)) {
+            add_leaves("", &object, &mut format.json);
         }
+        // Also for JSON: `"code": $upstream_status` gives no valid JSON for a request that nginx
+        // has refused or retried.
+        format.texts.insert(0, template);
         Ok(format)
     }
 
