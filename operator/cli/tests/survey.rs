@@ -163,7 +163,8 @@ fn each_controller_becomes_a_class_with_its_own_address() {
         .filter(|line| line.starts_with("decide:"))
         .collect();
     assert!(
-        matches!(decisions[..], [only] if only.contains("10.0.0.9")),
+        matches!(decisions[..], [record, address]
+            if record.contains("publishes internal.test") && address.contains("10.0.0.9")),
         "{decisions:?}"
     );
 }

@@ -1,6 +1,7 @@
 //! From the Service of a controller to the settings of the address that replaces it. [pure]
 
 use anyhow::bail;
+use api::ingress::EXTERNAL_DNS_PREFIXES;
 use operator_objects::Document;
 use serde_json::{Map, Value, json};
 
@@ -64,6 +65,9 @@ pub(super) fn service(
             other.key(),
             service.key()
         ));
+    }
+    for service in &services {
+        examine_records(service, &class.name, decisions);
     }
     examine_ports(controller, service, decisions);
     let mut settings = settings(service, &class.name, decisions);
@@ -136,6 +140,22 @@ fn settings(service: &Document, class: &str, decisions: &mut Decisions) -> Value
         ));
     }
     settings
+}
+
+/// `switch` moves only the records of Ingresses. One of the Service, such as a wildcard, would keep
+/// the old address, and external-dns would delete it with the Service.
+fn examine_records(service: &Document, class: &str, decisions: &mut Decisions) {
+    let annotations = service.object["metadata"]["annotations"].as_object();
+    for (name, hosts) in annotations.into_iter().flatten() {
+        let mut prefixes = EXTERNAL_DNS_PREFIXES.iter();
+        if name.ends_with("hostname") && prefixes.any(|prefix| name.starts_with(prefix)) {
+            decisions.ask(format!(
+                "external-dns publishes {} for {}, and `switch` does not move that record; before you remove ingress-nginx, move {name} to service.annotations of the class {class}",
+                plain(hosts),
+                service.key()
+            ));
+        }
+    }
 }
 
 fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mut Decisions) {
