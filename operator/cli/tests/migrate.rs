@@ -127,6 +127,19 @@ fn the_output_can_replace_the_ingress_in_a_repository() {
 }
 
 #[test]
+fn a_host_that_external_dns_does_not_publish_stays_unpublished() {
+    let annotation = "annotations:
+    external-dns.alpha.kubernetes.io/ingress-hostname-source: annotation-only";
+    let (code, manifests, report) = migrate(&PROTECTED.replace("annotations:", annotation));
+    assert!(code == Some(0) && report.contains("copies it"), "{report}");
+    assert!(
+        manifests.contains("kubernetes.io/gateway-hostname-source: annotation-only")
+            && !manifests.contains("ingress-hostname-source"),
+        "{manifests}"
+    );
+}
+
+#[test]
 fn policies_of_envoy_gateway_are_converted_alone_or_on_request() {
     let policy = "---\n{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {name: users},
   spec: {targetRefs: [{kind: HTTPRoute, name: app}], basicAuth: {users: {name: users}}}}\n";

@@ -59,6 +59,8 @@ pub(super) fn copy(conversion: &mut Conversion, documents: &[Document]) {
                 None => false,
             };
             if is_read {
+                // Under its old name, it would not keep the hosts of a route out of DNS.
+                let name = name.replace("/ingress-hostname-source", "/gateway-hostname-source");
                 metadata["annotations"][name] = value.clone();
             }
         }

@@ -191,7 +191,7 @@ impl<'a> Annotations<'a> {
                 "the Certificate is deleted with the Ingress; use --cascade=orphan, or move the annotation to the Gateway"
             }
             Some("external-dns.alpha.kubernetes.io") => {
-                "it is not copied; let external-dns read routes, and move the annotation"
+                "`shardway migrate` copies it; let external-dns read routes before you delete the Ingress"
             }
             Some("ingress.kubernetes.io")
                 if !names_restriction(key)
