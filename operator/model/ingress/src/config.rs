@@ -23,12 +23,32 @@ pub(crate) type Defaults = BTreeMap<&'static str, (&'static str, String)>;
 /// Keys that are the default of the annotation with the same name, without `global-`.
 const DEFAULTS: &str = "proxy-body-size proxy-read-timeout proxy-connect-timeout ssl-redirect force-ssl-redirect upstream-hash-by \
     whitelist-source-range denylist-source-range global-auth-url global-auth-method global-auth-signin global-auth-signin-redirect-param \
-    global-auth-response-headers global-auth-cache-key global-auth-cache-duration global-auth-request-redirect";
+    global-auth-response-headers global-auth-cache-key global-auth-cache-duration global-auth-request-redirect \
+    proxy-cookie-domain proxy-cookie-path proxy-redirect-from proxy-redirect-to";
 /// Keys without a translation that can restrict access.
 const RESTRICTIONS: &str = "global-auth-snippet plugins";
 /// Other keys without a translation that clients or backends notice.
 const VISIBLE: &str = "custom-http-errors limit-rate proxy-next-upstream \
     retry-non-idempotent service-upstream gzip-disable stream-snippet main-snippet enable-ocsp bind-address";
+/// Keys without a translation that change which requests or headers pass. Each has the values
+/// that mean what shards do, and the difference for any other value.
+const DIFFERENCES: [(&str, &[&str], &str); 3] = [
+    (
+        "ssl-reject-handshake",
+        &["false"],
+        "with ingress.exact or a rule without a host, shards accept a handshake for any name, and then route by the header Host",
+    ),
+    (
+        "limit-conn-zone-variable",
+        &["$binary_remote_addr", "$remote_addr"],
+        "limits count for each client IP; for another key, write a TrafficPolicy",
+    ),
+    (
+        "ignore-invalid-headers",
+        &["true"],
+        "backends get only headers whose names have letters, digits and -; for _, set enable-underscores-in-headers",
+    ),
+];
 pub(crate) const ACME: &str = "/.well-known/acme-challenge";
 /// The label that the chart of ingress-nginx puts on its objects.
 pub const CONTROLLER_LABEL: (&str, &str) = ("app.kubernetes.io/name", "ingress-nginx");
@@ -418,7 +438,13 @@ impl Keys<'_> {
         for (key, text) in std::mem::take(&mut self.unread) {
             let is_on = !text.is_empty() && boolean(&text) != Ok(false);
             let is_in = |keys: &str| is_on && keys.split(' ').any(|one| one == key);
-            if is_in(RESTRICTIONS) {
+            let value = boolean(&text).map_or_else(|_| text.clone(), |flag| flag.to_string());
+            let difference = DIFFERENCES.iter().find(|(name, equal, _)| {
+                *name == key && !value.is_empty() && !equal.contains(&value.as_str())
+            });
+            if let Some((.., cause)) = difference {
+                self.lose(key, Scope::Nothing, cause);
+            } else if is_in(RESTRICTIONS) {
                 self.lose(key, Scope::Host, "it is not translated");
             } else if is_in(VISIBLE) {
                 self.lose(key, Scope::Nothing, "it is not translated");

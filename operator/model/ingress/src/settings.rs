@@ -58,6 +58,8 @@ pub(crate) struct PathSettings {
     pub(crate) force_ssl_redirect: bool,
     /// It replaces the backends.
     pub(crate) reply: Option<Reply>,
+    /// The status and the target of a `reply` that depends on the expression of each path.
+    pub(crate) redirect_with_groups: Option<(u32, String)>,
     pub(crate) rewrite_target: Option<String>,
     pub(crate) forwarded_prefix: Option<String>,
     pub(crate) upstream_host: Option<String>,
@@ -172,8 +174,8 @@ impl PathSettings {
             annotations.report("configuration-snippet", Verdict::Changed, message);
         }
         let protocol = backend_protocol(annotations);
-        redirect(annotations, "temporal-redirect", 302, &mut snippet);
-        redirect(annotations, "permanent-redirect", 301, &mut snippet);
+        let temporal = redirect(annotations, "temporal-redirect", 302, &mut snippet);
+        let permanent = redirect(annotations, "permanent-redirect", 301, &mut snippet);
         let session_persistence = traffic::session_persistence(annotations).unwrap_or_default();
         edits::of_backends(annotations, &mut snippet);
         edits::of_session(annotations, &session_persistence, &mut snippet);
@@ -198,6 +200,7 @@ impl PathSettings {
                 .reply
                 .clone()
                 .filter(|reply| *reply != Reply::ByAction || options.level >= Level::ACTIONS),
+            redirect_with_groups: temporal.or(permanent),
             rewrite_target: annotations.value("rewrite-target", |text| Ok(text.to_owned())),
             forwarded_prefix: annotations.value("x-forwarded-prefix", values::literal),
             upstream_host: upstream_host(annotations, &mut snippet),
@@ -299,13 +302,13 @@ fn snippet(
     Some(snippet)
 }
 
-/// ingress-nginx writes a `return` after the snippet.
+/// ingress-nginx writes a `return` after the snippet. Returns [`PathSettings::redirect_with_groups`].
 fn redirect(
     annotations: &mut Annotations<'_>,
     name: &str,
     default_status: u32,
     snippet: &mut Snippet,
-) {
+) -> Option<(u32, String)> {
     let status = annotations.value(&format!("{name}-code"), values::redirect_status);
     // ingress-nginx accepts 308 only for a permanent redirect.
     let status = status.filter(|status| *status != 308 || default_status == 301);
@@ -320,12 +323,26 @@ fn redirect(
         Err(_) if target.contains('$') => Ok((target.to_owned(), true)),
         Err(error) => Err(error),
     };
-    if let Some((target, needs_action)) = annotations.value(name, parse)
-        && (!needs_action || annotations.require_actions(name))
-        && let Err(error) = snippet.add_return(&[&status.to_string(), &target], None)
-    {
-        annotations.lose(name, &error);
+    let (target, needs_action) = annotations.value(name, parse)?;
+    if needs_action && !annotations.require_actions(name) {
+        return None;
     }
+    let error = snippet
+        .add_return(&[&status.to_string(), &target], None)
+        .err()?;
+    // nginx has the groups of the last expression that it has tried, also in the snippet.
+    let has_groups_of_path = annotations.is_true("use-regex")
+        && snippet.reply.is_none()
+        && snippet.branches.is_empty()
+        && snippet.answers.is_empty()
+        && snippet.rewrites.is_empty();
+    let mut trial = snippet.continued();
+    if has_groups_of_path && trial.add_return_with_groups(status, &target, "^/").is_ok() {
+        snippet.reply = Some(Reply::ByAction);
+        return Some((status, target));
+    }
+    annotations.lose(name, &error);
+    None
 }
 
 /// The data of the ConfigMap that an annotation names.

@@ -392,6 +392,45 @@ fn the_config_map_has_defaults_and_restrictions() {
 }
 
 #[test]
+fn a_key_that_changes_which_requests_pass_is_not_ignored() {
+    for (key, like_shards, different) in [
+        ("ssl-reject-handshake", "False", "true"),
+        ("limit-conn-zone-variable", "$remote_addr", "$http_x_user"),
+        ("ignore-invalid-headers", "true", "false"),
+    ] {
+        for (value, verdict) in [
+            (like_shards, Verdict::Ignored),
+            (different, Verdict::Omitted),
+        ] {
+            let map = config_map(&json!({key: value}));
+            let documents = [ingress("a/app", "a.test/", &json!({}))];
+            let conversion = check_with(&documents, Some(&map), false);
+            assert_eq!(conversion.verdict(key), Some(verdict), "{key}: {value}");
+            assert_eq!(conversion.served(), "app");
+        }
+    }
+}
+
+#[test]
+fn a_redirect_has_groups_only_if_they_are_those_of_its_path() {
+    const NAME: &str = "permanent-redirect";
+    let other_groups = "if ($arg_a ~ (.+)) { set $a 1; }";
+    for (mut annotations, verdict) in [
+        (json!({"use-regex": "true"}), Verdict::Equal),
+        (json!({}), Verdict::Refused),
+        (
+            json!({"use-regex": "true", "configuration-snippet": other_groups}),
+            Verdict::Refused,
+        ),
+    ] {
+        annotations[NAME] = json!("https://b.test/$1");
+        let conversion = check(&[ingress("a/app", "a.test/old/(.*)", &annotations)]);
+        assert_eq!(conversion.verdict(NAME), Some(verdict), "{annotations}");
+        assert_eq!(conversion.served(), "");
+    }
+}
+
+#[test]
 fn each_route_of_a_large_ingress_has_its_policy() {
     let mut large = ingress(
         &format!("a/{}", "n".repeat(200)),

@@ -16,6 +16,7 @@ use crate::rewrite::Rewrite;
 use crate::services::Backend;
 use crate::settings::Annotated;
 use crate::snippet::{Block, Snippet, Upstream};
+use crate::values::Parsed;
 
 pub(crate) struct Location<'a> {
     pub(crate) source: &'a Annotated<'a>,
@@ -25,7 +26,7 @@ pub(crate) struct Location<'a> {
     pub(crate) target: Target<'a>,
     /// The block of a snippet that defines it.
     pub(crate) block: Option<&'a Snippet>,
-    /// `rewrite-target`, if it needs an action.
+    /// `rewrite-target` if it needs an action, or a redirect with the groups of the path.
     pub(crate) rewrite_snippet: Option<Box<Snippet>>,
     /// Whether a GRPCRoute serves it, if it forwards.
     pub(crate) has_grpc_route: bool,
@@ -297,7 +298,16 @@ fn of_path<'a>(
             (pattern, Target::Refusal(source.refusal_status))
         }
         (Ok(pattern), backend) => match (&source.paths.reply, backend) {
-            (Some(reply), _) => (pattern, Target::Reply(reply.clone())),
+            (Some(reply), _) => match redirect_with_groups(source, &regex) {
+                Ok(snippet) => {
+                    rewrite = snippet;
+                    (pattern, Target::Reply(reply.clone()))
+                }
+                Err(error) => {
+                    report(Verdict::Refused, &format!("{error}. The path answers 500"));
+                    (pattern, Target::Refusal(500))
+                }
+            },
             (None, Ok(backend))
                 if host.options.mimics_nginx()
                     && is_missing(backend)
@@ -340,6 +350,16 @@ fn of_path<'a>(
         rewrite_snippet: rewrite,
         has_grpc_route: false,
     })
+}
+
+/// [`Location::rewrite_snippet`] for a path that has a reply.
+fn redirect_with_groups(source: &Annotated<'_>, regex: &str) -> Parsed<Option<Box<Snippet>>> {
+    let Some((status, target)) = &source.paths.redirect_with_groups else {
+        return Ok(None);
+    };
+    let mut snippet = Box::new(source.paths.snippet.continued());
+    snippet.add_return_with_groups(*status, target, regex)?;
+    Ok(Some(snippet))
 }
 
 /// Also returns [`Location::rewrite_snippet`].

@@ -182,6 +182,20 @@ impl Snippet {
         Ok(())
     }
 
+    /// A redirect by `return` in the location `~* REGEX`, whose groups are `$1` to `$9`.
+    pub(crate) fn add_return_with_groups(
+        &mut self,
+        status: u32,
+        target: &str,
+        regex: &str,
+    ) -> Parsed<()> {
+        let path = Cases::always(Piece::Request(Variable::Path).into());
+        let matched = Split::by_regex(&path, regex, true)?;
+        let urls = location(&self.variables.expand(target, Some(&matched))?)?;
+        self.answer(status, &urls.within(&matched.yes)?, false);
+        Ok(())
+    }
+
     /// `rewrite`.
     pub(crate) fn add_rewrite(
         &mut self,

@@ -56,6 +56,19 @@ export const configMaps = [
     ] },
   ] },
 
+  { name: 'edits of responses',
+    data: { 'proxy-cookie-domain': 'internal.test public.test', 'proxy-cookie-path': '/app/ /', 'proxy-redirect-from': 'http://', 'proxy-redirect-to': 'https://' },
+    http: 'proxy_cookie_domain internal.test public.test; proxy_cookie_path /app/ /;', sites: [
+    { name: 'default-edits', nginx: 'proxy_redirect http:// https://;', rows: [
+      [own({ 'set-cookie': 'a=1; Domain=internal.test; Path=/app/b' }), { 'set-cookie': ['a=1; Domain=public.test; Path=/b'] }],
+      [own({ location: 'http://a.test/b' }, 302), { location: 'https://a.test/b' }],
+    ] },
+    { name: 'own-edits', annotations: { 'proxy-redirect-from': 'off', 'proxy-cookie-path': '/app/ /own/' }, nginx: 'proxy_cookie_path /app/ /own/;', rows: [
+      [own({ 'set-cookie': 'a=1; Path=/app/b' }), { 'set-cookie': ['a=1; Path=/own/b'] }],
+      [own({ location: 'http://a.test/b' }, 302), { location: 'http://a.test/b' }],
+    ] },
+  ] },
+
   { name: 'headers and gzip',
     data: { 'hide-headers': 'X-Powered-By,x-debug', 'add-headers': 'demo/response', 'proxy-set-headers': 'demo/request',
       'enable-underscores-in-headers': 'true', 'use-gzip': 'true', 'gzip-min-length': '500' },

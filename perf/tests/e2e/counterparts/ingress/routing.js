@@ -105,6 +105,10 @@ export const routing = [
   ] },
   ...['https://other.test', 'http://other.test:8080/a/', 'https://other.test/?a=b&c=d'].map((target, number) =>
     redirect(`temporal-${number}`, { 'temporal-redirect': target }, 302, target)),
+  { ...redirect('path-groups', { 'permanent-redirect': 'https://other.test/$1$2$3', 'use-regex': true }, 301, 'https://other.test/$1$2$3'),
+    paths: ['ImplementationSpecific /(old)(/|$)(.*) app', 'ImplementationSpecific /old/v(.) app'], rows: [
+    ['/OLD/a/b?c', to(301, 'https://other.test/OLD/a/b')], ['/old', to(301, 'https://other.test/old')], ['/old/v1', 301],
+  ] },
   redirect('both-redirects', { 'temporal-redirect': url, 'permanent-redirect': 'https://other.test/old' }, 302, url),
   // redirect.go replaces a code outside of its range.
   ...[[302, 302], [308, 308], [200, 301]].map(([code, status]) =>
