@@ -41,6 +41,7 @@ impl Opened {
                         echo_port,
                         is_loopback_only,
                         config.ingress.separate_classes(),
+                        config.ingress.default_certificates(),
                     );
                 }
                 Self::Dir(Box::new(source))

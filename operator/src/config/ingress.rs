@@ -107,6 +107,16 @@ impl IngressFlags {
         classes.map(|class| class.name).collect()
     }
 
+    /// The default certificates of the shared address and of each class.
+    pub(crate) fn default_certificates(&self) -> Vec<ObjectKey> {
+        let settings = self.as_given();
+        let classes = settings.classes.into_iter();
+        classes
+            .filter_map(|class| class.default_certificate)
+            .chain(settings.default_certificate)
+            .collect()
+    }
+
     pub(crate) fn as_given(&self) -> Settings {
         let mut settings = Settings {
             gateway_class: self.ingress_gateway_class.clone(),

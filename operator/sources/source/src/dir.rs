@@ -96,15 +96,18 @@ impl DirSource {
 
     /// Completes the manifests with placeholders and with echo backends on `echo_port`, and lists both in [`ADDITIONS_FILE`].
     /// With `is_loopback_only`, other addresses of Gateways are ignored. Each of the
-    /// `separate_classes` of Ingresses gets its own address.
+    /// `separate_classes` of Ingresses gets its own address, and an Ingress counts as a reference
+    /// to the `default_certificates`.
     pub fn add_placeholders(
         &mut self,
         echo_port: u16,
         is_loopback_only: bool,
         separate_classes: Vec<String>,
+        default_certificates: Vec<api::ObjectKey>,
     ) {
         let mut placeholders = Placeholders::new(echo_port, is_loopback_only);
         placeholders.separate_classes = separate_classes;
+        placeholders.default_certificates = default_certificates;
         let earlier = fs::read(self.additions_file.with_file_name(EARLIER_ADDITIONS_FILE));
         if let Ok(earlier) = serde_json::from_slice(&earlier.unwrap_or_default()) {
             placeholders.continue_from(&earlier);

@@ -82,6 +82,8 @@ pub(crate) struct Placeholders {
     has_had_ingress: bool,
     /// The IngressClasses with their own addresses.
     pub(crate) separate_classes: Vec<String>,
+    /// The Secrets that an Ingress can need although it does not name them.
+    pub(crate) default_certificates: Vec<ObjectKey>,
     objects: BTreeMap<ObjectKey, Value>,
     /// The placeholder Services of the last run. No file has defined them, so they stay beside a broken one.
     earlier_services: BTreeSet<ObjectKey>,
@@ -101,6 +103,7 @@ impl Placeholders {
             is_loopback_only,
             has_had_ingress: false,
             separate_classes: Vec::new(),
+            default_certificates: Vec::new(),
             objects: BTreeMap::new(),
             earlier_services: BTreeSet::new(),
         }
@@ -164,7 +167,7 @@ impl Placeholders {
             );
         }
         let mut targets = Vec::new();
-        for reference in references(document) {
+        for reference in references(document, &self.default_certificates) {
             targets.push(reference.target.clone());
             let referrers = self.referrers.entry(reference.target.clone()).or_default();
             referrers.entry(key.clone()).or_default().push(reference);

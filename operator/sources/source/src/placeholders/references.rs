@@ -16,12 +16,15 @@ pub(super) struct Reference {
 }
 
 /// The document may be invalid. References with invalid names are skipped: validation reports them.
-pub(super) fn references(document: &Document) -> Vec<Reference> {
+pub(super) fn references(
+    document: &Document,
+    default_certificates: &[ObjectKey],
+) -> Vec<Reference> {
     let Some(from) = Kind::named(&document.group, &document.kind) else {
         return Vec::new();
     };
     if from == Kind::Ingress {
-        return of_ingress(document);
+        return of_ingress(document, default_certificates);
     }
     let spec = &document.object["spec"];
     let read = |reference: &Value, default: Kind| {
@@ -69,7 +72,7 @@ pub(super) fn references(document: &Document) -> Vec<Reference> {
 }
 
 /// An authorizer gets no placeholder, because an echo backend would allow each request.
-fn of_ingress(ingress: &Document) -> Vec<Reference> {
+fn of_ingress(ingress: &Document, default_certificates: &[ObjectKey]) -> Vec<Reference> {
     let spec = &ingress.object["spec"];
     let reference = |kind: Kind, name: &Value, port: &Value| {
         Some(Reference {
@@ -101,6 +104,12 @@ fn of_ingress(ingress: &Document) -> Vec<Reference> {
             list(&spec["tls"])
                 .filter_map(|tls| reference(Kind::Secret, &tls["secretName"], &Value::Null)),
         )
+        .chain(default_certificates.iter().map(|secret| Reference {
+            target: secret.clone(),
+            from: Kind::Ingress,
+            port: None,
+            section_name: None,
+        }))
         .collect()
 }
 

@@ -329,3 +329,23 @@ fn a_placeholder_service_keeps_its_echo_backend_after_a_restart_with_a_broken_fi
     assert_eq!(earlier.echo_backends.len(), 1);
     assert_eq!(additions(&second).echo_backends, earlier.echo_backends);
 }
+
+#[test]
+fn the_default_certificate_of_ingresses_gets_a_placeholder_until_the_folder_has_it() {
+    let mut folder = folder();
+    folder.placeholders.as_mut().unwrap().default_certificates =
+        vec![api::Kind::Secret.object("edge", "wildcard")];
+    let has_placeholder =
+        |folder: &Folder| placeholders(folder).contains(&"Secret edge/wildcard".to_owned());
+    write(&mut folder, "r.yaml", &route("{name: web}", "app"));
+    assert!(!has_placeholder(&folder));
+
+    let ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop}, \
+                   spec: {tls: [{hosts: [shop.test]}], rules: [{host: shop.test}]}}";
+    write(&mut folder, "ingress.yaml", ingress);
+    assert!(has_placeholder(&folder));
+
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {namespace: edge, name: wildcard}}";
+    write(&mut folder, "secret.yaml", secret);
+    assert!(!has_placeholder(&folder));
+}
