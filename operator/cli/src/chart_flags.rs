@@ -53,6 +53,7 @@ impl ChartFlags {
         for path in &self.settings {
             let text = std::fs::File::open(path).and_then(api_yaml::read);
             let text = text.with_context(|| format!("read {}", path.display()))?;
+            refuse_mistakes(&text).with_context(|| format!("read {}", path.display()))?;
             let own = parse_settings(&text);
             ensure!(
                 own["ingress"].is_object(),
@@ -88,6 +89,24 @@ impl ChartValues {
             gateway_class: gateway_class.map(str::to_owned),
         })
     }
+}
+
+/// Fails for the first mistake in the YAML, with its line.
+fn refuse_mistakes(text: &str) -> anyhow::Result<()> {
+    let mut budget = api_yaml::Budget::default();
+    for part in api_yaml::split(text) {
+        let tree = api_yaml::Tree::parse(&part, api_yaml::Scalars::Typed, &mut budget)?;
+        let (_, remarks) = tree.value()?;
+        if let Some(remark) = remarks.first() {
+            let field = Some(remark.field.as_str()).filter(|field| !field.is_empty());
+            let field = field.map_or_else(String::new, |field| format!("{field}: "));
+            bail!("line {}: {field}{}", remark.line, remark.message);
+        }
+        if let Some(error) = tree.rest {
+            return Err(error.into());
+        }
+    }
+    Ok(())
 }
 
 /// Adds what the templates of the chart add to `ingress`.

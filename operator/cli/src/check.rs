@@ -67,12 +67,15 @@ impl Check {
     pub(crate) fn run(&self) -> anyhow::Result<()> {
         let paths = [&self.paths[..], &self.filename].concat();
         let settings = self.chart.read_with_stand_ins()?.settings;
-        let findings = if self.assume || self.repository.renders() || !self.from.is_empty() {
+        let mut findings = if self.assume || self.repository.renders() || !self.from.is_empty() {
             let (old, new) = self.repository.read(&self.from, &paths)?;
             repository::find(old, new, self.assume, &settings)
         } else {
             problems::find(read(&paths)?, Vec::new(), &settings)
         };
+        if !self.repository.renders() {
+            ignored::suggest_rendering(&mut findings.notes);
+        }
         report(&report::notes(&findings.notes));
         if findings.objects > 0 || !findings.problems.is_empty() {
             print(&self.output.render(&findings.problems));

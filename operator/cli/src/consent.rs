@@ -21,7 +21,7 @@ use crate::up;
 
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(crate) struct Yes {
-    /// Do not ask in a terminal. -A skips only the question about all tenants
+    /// Do not ask in a terminal
     #[arg(short, long, env = "SHARDWAY_YES", value_parser = FalseyValueParser::new())]
     yes: bool,
 }

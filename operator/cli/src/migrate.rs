@@ -46,8 +46,8 @@ pub(crate) struct Migrate {
     /// Convert only the objects of this namespace. It also applies to manifests without one
     #[arg(short, long, value_parser = object_name)]
     namespace: Option<String>,
-    /// Convert the Ingresses of this class, and those without a class
-    #[arg(long, value_name = "NAME", default_value = "nginx")]
+    /// Convert the Ingresses of this class. Those without a class are included, unless the values give them another address
+    #[arg(long, value_name = "NAME", default_value = controller::DEFAULT_CLASS)]
     ingress_class: String,
     /// The class of the new Gateways. With a class that has no shared address, each host gets its own load balancer [default: shardway-shared, or that of the entry in ingress.classes]
     #[arg(long, value_name = "NAME", value_parser = object_name)]

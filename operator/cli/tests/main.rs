@@ -5,6 +5,7 @@
 
 mod check;
 mod check_input;
+mod classes;
 mod completion;
 mod consent;
 mod flags;

@@ -42,7 +42,7 @@ pub(super) fn add_config_maps(
         Problem {
         origin: None,
         object: Some(key),
-        message: "the settings name it, and no Ingress is checked without it; add it or the Helm values of ingress-nginx".into(),
+        message: "the settings name it, and no Ingress is checked without it; add it or the Helm values of ingress-nginx, and pass --render if Kustomize or Helm sets their namespace".into(),
         is_error: true,
     }
     };

@@ -14,6 +14,19 @@ pub(super) fn is_note(problem: &Problem) -> bool {
     }
 }
 
+/// Lets the note about each Kustomization name the flag that renders it.
+pub(super) fn suggest_rendering(notes: &mut [Problem]) {
+    for note in notes {
+        // A Kustomization has no name, and the note has its file.
+        let kustomization = note
+            .object
+            .take_if(|key| key.group.as_str() == "kustomize.config.k8s.io");
+        if kustomization.is_some() {
+            note.message = "ignored: its files are checked as they are written, without its namespace and patches; pass --render".into();
+        }
+    }
+}
+
 /// Deployments and the like. Most folders have many, so each file gets one note.
 #[derive(Default)]
 pub(super) struct UnrelatedKinds {

@@ -14,6 +14,9 @@ use crate::nginx::{Controller, Release, address_limits};
 /// A namespace and a name.
 pub(super) type NamespacedName = (String, String);
 
+/// The class that is converted without `--ingress-class`.
+pub(super) const DEFAULT_CLASS: &str = "nginx";
+
 /// The default certificate that the chart creates for `ingress.exact`, in the usual installation.
 const SELF_SIGNED: (&str, &str) = ("shardway-system", "shardway-self-signed");
 
@@ -22,6 +25,10 @@ pub(super) struct Choice {
     /// The class, and the other ones on its own address.
     pub(super) classes: Vec<String>,
     pub(super) takes_classless: bool,
+    /// The value of `--ingress-class` that selects the Ingresses without a class.
+    pub(super) class_of_classless: String,
+    /// The classes to which the values give their own addresses.
+    separate_classes: Vec<String>,
     pub(super) config_map: Option<NamespacedName>,
     /// Whether the user has said that there is none.
     pub(super) needs_no_config_map: bool,
@@ -49,6 +56,11 @@ impl Choice {
                 None => vec![class.to_owned()],
             },
             takes_classless: all.separate_class(None) == separate,
+            class_of_classless: all
+                .separate_class(None)
+                .map_or(DEFAULT_CLASS, |class| &class.name)
+                .to_owned(),
+            separate_classes: all.classes.iter().map(|class| class.name.clone()).collect(),
             config_map: own.config_map.as_ref().map(names),
             needs_no_config_map: separate.is_some() && own.config_map.is_none(),
             options: Options {
@@ -140,10 +152,17 @@ impl Choice {
     }
 
     fn address_notes(&self, documents: &[Document]) -> Vec<String> {
-        const FIX: &str = "pass the values of `shardway survey` with --settings";
         if self.options.separate_class.is_some() {
             return Vec::new();
         }
+        let fix = if self.separate_classes.is_empty() {
+            "pass the values of `shardway survey` with --settings".to_owned()
+        } else {
+            format!(
+                "add the class to ingress.classes, or pass --ingress-class with one of: {}",
+                self.separate_classes.join(", ")
+            )
+        };
         let gateway_class = &self.options.gateway_class;
         let mut notes: Vec<String> = documents
             .iter()
@@ -151,18 +170,18 @@ impl Choice {
             .filter(|(_, limits)| !limits.is_empty())
             .map(|(key, limits)| {
                 format!(
-                    "{key} has {limits}, which the address of {gateway_class} must have too; {FIX}"
+                    "{key} has {limits}, which the address of {gateway_class} must have too; {fix}"
                 )
             })
             .collect();
         // The input can lack the other classes, as with -n.
-        let has_others = self.classes != ["nginx"]
+        let has_others = self.classes != [DEFAULT_CLASS]
             || documents
                 .iter()
                 .any(|own| is_ingress(own) && !self.has(own));
         if has_others && gateway_class == api::ingress::GATEWAY_CLASS {
             notes.push(format!(
-                "all Gateways of {gateway_class} have one address; if the class {} has other clients than the remaining ones, {FIX}",
+                "all Gateways of {gateway_class} have one address; if the class {} has other clients than the remaining ones, {fix}",
                 self.classes.join(", ")
             ));
         }

@@ -33,7 +33,6 @@ impl Input {
         namespace: Option<&str>,
     ) -> anyhow::Result<Self> {
         let config_map = find_config_map(&documents, choice)?.cloned();
-        let class = choice.classes.join(" or ");
         let mut notes = vec![match &config_map {
             Some(map) => format!("the defaults are from {}", map.key()),
             None => "no ConfigMap of ingress-nginx was found, so its defaults apply. Yours can contain restrictions; name it with --config-map".to_owned(),
@@ -55,9 +54,10 @@ impl Input {
         documents.retain(|document| {
             document.kind == "ConfigMap" || namespace.is_none_or(|only| document.namespace == only)
         });
-        let others =
-            documents.extract_if(.., |document| is_ingress(document) && !choice.has(document));
-        notes.extend(others.map(|other| {
+        let others: Vec<Document> = documents
+            .extract_if(.., |document| is_ingress(document) && !choice.has(document))
+            .collect();
+        notes.extend(others.iter().map(|other| {
             format!(
                 "{} is left out, because its class is {}",
                 other.key(),
@@ -67,10 +67,8 @@ impl Input {
         let keys = unique_keys(documents.iter().filter(|one| is_ingress(one)))?;
         ensure!(
             !keys.is_empty(),
-            "Ingresses in the input: {total}; none has the class {class} or no class{}; for another class, use --ingress-class",
-            namespace
-                .map(|name| format!(", and the namespace {name}"))
-                .unwrap_or_default()
+            "Ingresses in the input: {total}{}",
+            why_none_is_selected(&others, choice, namespace)
         );
         Ok(Self {
             documents,
@@ -78,6 +76,25 @@ impl Input {
             notes,
         })
     }
+}
+
+/// Continues the error for an input without an Ingress to convert. `others` are the Ingresses of
+/// the namespace that have another class.
+fn why_none_is_selected(others: &[Document], choice: &Choice, namespace: Option<&str>) -> String {
+    let place = namespace.map_or_else(String::new, |name| format!(" in the namespace {name}"));
+    if others.is_empty() {
+        return namespace.map_or_else(String::new, |_| format!("; none is{place}"));
+    }
+    let classes: BTreeSet<&str> = others
+        .iter()
+        .map(|other| Ingress::class_of(&other.object).unwrap_or(&choice.class_of_classless))
+        .collect();
+    let classes: Vec<&str> = classes.into_iter().collect();
+    format!(
+        "; none{place} has the class {}; pass --ingress-class with one of: {}",
+        choice.classes.join(" or "),
+        one_line(&classes.join(", "))
+    )
 }
 
 /// Fails if two documents define the same object.
