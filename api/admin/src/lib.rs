@@ -23,6 +23,7 @@ pub mod installation;
 mod inventory;
 pub mod migration;
 mod object;
+pub mod overview;
 mod page;
 pub mod plan;
 mod pool;

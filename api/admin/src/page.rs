@@ -28,7 +28,7 @@ pub struct ListQuery {
     pub gateway: Option<String>,
     /// Only this route, or only the changes of this object; `KIND/NAMESPACE/NAME`.
     pub object: Option<String>,
-    /// Only the Gateways of this tenant, `tenant/NAME` or `namespace/NAME`.
+    /// Only the Gateways, routes, changes or problems of this tenant, `tenant/NAME` or `namespace/NAME`.
     pub tenant: Option<String>,
     /// Only objects with a problem.
     pub failing: Option<bool>,

@@ -29,7 +29,7 @@ pub struct TenantRow {
     pub budget: Option<Budget>,
     /// Its Gateways without a remaining budget.
     pub exhausted_gateways: usize,
-    /// The last minute.
+    /// The last minute of its routes, also on the Gateways of others.
     pub rates: Rates,
     /// The messages of the conditions of its Tenant that are False.
     pub problems: Vec<String>,

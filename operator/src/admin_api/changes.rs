@@ -21,8 +21,18 @@ impl AdminApi {
         let is_private = |object: &ObjectKey| {
             object.namespace.is_empty() || Kind::of(object) == Some(Kind::Secret)
         };
+        // The scope has the namespaces of the tenant, but cannot select one cluster-scoped object.
+        let is_of_tenant = |object: &ObjectKey| {
+            query.tenant.as_deref().is_none_or(|id| {
+                !object.namespace.is_empty()
+                    || Kind::of(object) == Some(Kind::Tenant)
+                        && id.strip_prefix("tenant/") == Some(&object.name)
+            })
+        };
         let is_asked = |object: &ObjectKey| {
-            (has_installation || !is_private(object)) && query.selects(&object.into())
+            (has_installation || !is_private(object))
+                && is_of_tenant(object)
+                && query.selects(&object.into())
         };
         let subject = query.object.as_deref().and_then(|path| {
             let [kind, namespace, name] = Vec::from_iter(path.split('/'))[..] else {

@@ -48,6 +48,8 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/choices/NAMESPACE", "json", "the Gateways, Services and classes for a route"),
     ("/api/v1/namespaces", "json", "the names of all namespaces"),
     ("/api/v1/tenants", "json", "a page of tenants with quotas and budgets, the worst first"),
+    ("/api/v1/tenants/namespace/NAMESPACE", "json", "the health, limits, traffic and usage of a namespace without a Tenant; for a Tenant, use tenants/tenant/NAME"),
+    ("/api/v1/overview", "json", "totals, traffic and the busiest tenants"),
     ("/api/v1/pool", "json", "the shards with their load"),
 ];
 

@@ -26,12 +26,16 @@ impl AdminApi {
             let value = parameters.value("installation", "true or false");
             value.map(|value| value != Some(false))
         };
+        let of_tenant = || {
+            let narrowed = inspector.narrow_to_tenant(scope, query()?.tenant.as_deref());
+            narrowed.map_err(busy)
+        };
         Ok(Some(match Vec::from_iter(path.split('/'))[..] {
             ["gateways"] => json(&inspector.gateways(scope, &query()?).map_err(busy)?),
             ["gateways", namespace, name] => {
                 found(inspector.gateway(scope, &GatewayKey::new(namespace, name), &query()?))?
             }
-            ["routes"] => json(&inspector.routes(scope, &query()?).map_err(busy)?),
+            ["routes"] => json(&inspector.routes(&of_tenant()?, &query()?).map_err(busy)?),
             ["routes", kind, namespace, name] => {
                 let key = object(kind, namespace, name)?;
                 let route = match Kind::of(&key) {
@@ -61,7 +65,14 @@ impl AdminApi {
                 let receipt = parameters.all("receipt").next();
                 self.health_of(scope, object(kind, namespace, name)?, receipt)?
             }
-            ["changes"] => json(&self.changes(scope, has_installation()?, &query()?)),
+            ["changes"] => {
+                let mut narrowed = of_tenant()?;
+                if let (Scope::All, Scope::Namespaces(names)) = (scope, &mut narrowed) {
+                    // The Tenant itself has no namespace.
+                    names.insert(String::new());
+                }
+                json(&self.changes(&narrowed, has_installation()?, &query()?))
+            }
             ["rollouts"] => json(&inspector.rollouts(scope, now()).map_err(busy)?),
             ["versions"] => {
                 let objects: Vec<_> = keys(parameters, "object").collect::<Result<_, _>>()?;
@@ -120,7 +131,7 @@ impl AdminApi {
             }
             ["specs"] => json(&self.specs(scope)),
             ["object-problems"] => {
-                json(&self.object_problems(scope, has_installation()?, &query()?))
+                json(&self.object_problems(&of_tenant()?, has_installation()?, &query()?))
             }
             ["choices", namespace] => found(inspector.choices(scope, namespace))?,
             ["namespaces"] => json(&inspector.namespaces().map_err(busy)?),
@@ -128,6 +139,15 @@ impl AdminApi {
                 let pools = self.pools();
                 let assignments: Vec<_> = pools.iter().map(|pool| &pool.assignments).collect();
                 json(&inspector.tenants(&assignments, &query()?).map_err(busy)?)
+            }
+            ["tenants", kind, name] => {
+                let is_admin = has_installation()? && *scope == Scope::All;
+                found(inspector.tenant(scope, is_admin, &format!("{kind}/{name}"), now()))?
+            }
+            ["overview"] => {
+                let is_admin = has_installation()? && *scope == Scope::All;
+                let overview = inspector.overview(&query()?.narrow(scope), is_admin);
+                json(&overview.map_err(busy)?)
             }
             ["pool"] => json(&self.pool()),
             ["plan"] => json(

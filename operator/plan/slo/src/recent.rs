@@ -1,10 +1,14 @@
 //! The rates of Gateways and routes in the last minutes. They are displayed, and never committed.
 
+mod namespaces;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::iter::Sum;
 
 use api::{GatewayKey, RouteKey, ShardId, Timestamp};
 use api_snapshot::slo::{RequestBatch, RequestCounts};
+
+use self::namespaces::Namespaces;
 
 /// The length of a period, seconds.
 const PERIOD: i64 = 10;
@@ -28,7 +32,8 @@ pub struct PerSecond {
     pub slow: f64,
 }
 
-/// Memory: O(Gateways and routes with requests in the last 5 minutes).
+/// Memory: O(Gateways and routes with requests in the last 5 minutes), and a bounded number of
+/// namespaces for a day.
 #[derive(Debug, Default)]
 pub struct RecentRequests {
     /// The first and the last call of [`RecentRequests::advance`].
@@ -37,6 +42,7 @@ pub struct RecentRequests {
     last_batches: BTreeMap<ShardId, (u64, i64)>,
     gateways: BTreeMap<GatewayKey, Series>,
     routes: BTreeMap<RouteKey, Vec<(GatewayKey, Series)>>,
+    namespaces: Namespaces,
     omitted: u64,
 }
 
@@ -51,6 +57,7 @@ impl RecentRequests {
         if now.0 < before {
             // The clock was set back, so the order of the periods no longer holds.
             (self.gateways, self.routes, self.last_batches) = Default::default();
+            self.namespaces = Namespaces::default();
         }
         self.observed = Some((if now.0 < before { now.0 } else { since }, now.0));
         if period(now.0) == period(before) {
@@ -58,6 +65,7 @@ impl RecentRequests {
         }
         let first = period(now.0 - (PERIODS + 1) * PERIOD);
         self.gateways.retain(|_, series| series.keep_from(first));
+        self.namespaces.forget(first, now.0);
         self.routes.retain(|_, all| {
             all.retain_mut(|(_, series)| series.keep_from(first));
             !all.is_empty()
@@ -83,6 +91,7 @@ impl RecentRequests {
             let series = self.gateways.entry(gateway.clone()).or_default();
             series.add(&seconds, *counts);
         }
+        self.omitted += self.namespaces.add(&seconds, batch);
         for (position, route, counts) in &batch.routes {
             let route = &*route.listed();
             let Some((gateway, _)) = batch.gateways.get(usize::from(*position)) else {
@@ -110,7 +119,7 @@ impl RecentRequests {
         all.map(|(route, own)| (route, self.mean(own.iter().map(|(_, series)| series))))
     }
 
-    /// The number of counts of routes that were dropped because of the limit.
+    /// The number of counts of routes and namespaces that were dropped because of a limit.
     pub fn omitted(&self) -> u64 {
         self.omitted
     }
@@ -169,14 +178,19 @@ impl Series {
     fn add(&mut self, seconds: &std::ops::Range<i64>, counts: RequestCounts) {
         let length = (seconds.end - seconds.start) as f32;
         for number in seconds.clone().map(period) {
-            let at = self.0.partition_point(|(own, _)| *own < number);
-            if self.0.get(at).is_none_or(|(own, _)| *own != number) {
-                self.0.insert(at, (number, [0.0; 3]));
-            }
-            let parts = [counts.total, counts.failed, counts.slow];
-            for (sum, part) in self.0[at].1.iter_mut().zip(parts) {
-                *sum += part as f32 / length;
-            }
+            self.add_part(number, counts, length);
+        }
+    }
+
+    /// Adds one of `parts` equal parts of the requests to a period.
+    fn add_part(&mut self, number: u32, counts: RequestCounts, parts: f32) {
+        let at = self.0.partition_point(|(own, _)| *own < number);
+        if self.0.get(at).is_none_or(|(own, _)| *own != number) {
+            self.0.insert(at, (number, [0.0; 3]));
+        }
+        let counts = [counts.total, counts.failed, counts.slow];
+        for (sum, count) in self.0[at].1.iter_mut().zip(counts) {
+            *sum += count as f32 / parts;
         }
     }
 

@@ -10,6 +10,7 @@ mod migration;
 mod rollouts;
 mod saving;
 mod secret;
+mod tenant;
 mod views;
 
 use std::sync::Arc;
@@ -72,6 +73,9 @@ pub(crate) fn router(state: &Arc<state::State>) -> Router<Arc<state::State>> {
         .route("/v1/object-problems", get(views::problems))
         .route("/v1/choices/{namespace}", get(views::choices))
         .route("/v1/tenants", get(views::tenants))
+        .route("/v1/tenants/{kind}/{name}", get(tenant::detail))
+        .route("/v1/tenants/{kind}/{name}/members", get(tenant::members))
+        .route("/v1/overview", get(views::overview))
         .route("/v1/pool", get(views::pool))
         .route(
             "/v1/documents/{kind}/{namespace}/{name}",

@@ -1,10 +1,15 @@
-//! The list of tenants.
+//! The list of tenants, the overview, and one tenant.
+
+mod detail;
+mod overview;
+mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::{Kind, TenantId};
+use api::{Kind, ObjectKey, TenantId};
 use api_admin::{ListQuery, Page, Quota, TenantRow};
 use api_pool::DEFAULT_TENANT;
+use operator_index::Index;
 use operator_placement::{Assignments, BlastRadius};
 use operator_slo::{ErrorBudget, PerSecond};
 use operator_status::verdict::own_conditions;
@@ -86,33 +91,9 @@ impl Inspector {
 }
 
 fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantRow {
-    let (index, allocator) = (objects.index(), objects.planner.allocator());
-    let (namespaces, status) = match id {
-        TenantId::Namespace(name) => (vec![name], None),
-        TenantId::Tenant(name) => (
-            Vec::from_iter(
-                index
-                    .selected_namespaces(name)
-                    .filter(|of| index.tenant_of(of) == *id),
-            ),
-            objects.statuses.get(&Kind::Tenant.object("", name)),
-        ),
-    };
-    let settings = TenantSettings::of(index, id);
-    let assignment = allocator
-        .pools()
-        .find_map(|(_, pool)| pool.tenants().get(id));
-    let quotas = objects
-        .translation()
-        .used(id)
-        .named()
-        .into_iter()
-        .zip(settings.quota().named());
-    let quotas = quotas.map(|((name, used), (_, limit))| Quota {
-        name: name.into(),
-        used: used.max(0).cast_unsigned().into(),
-        limit: limit.max(0).cast_unsigned().into(),
-    });
+    let allocator = objects.planner.allocator();
+    let namespaces = namespaces(objects.index(), id);
+    let status = object(id).and_then(|key| objects.statuses.get(&key));
     let failed = status
         .iter()
         .flat_map(own_conditions)
@@ -134,11 +115,11 @@ fn row(objects: &Objects<'_>, Tenant { id, budget, radius }: &Tenant) -> TenantR
             .map(|of| (*of).clone())
             .collect(),
         namespace_count: namespaces.len(),
-        tier: format!("{:?}", assignment.map_or(settings.tier(), |of| of.tier)),
+        tier: tier(objects, id),
         shards: shards.iter().map(|shard| shard.0).collect(),
         tenants_on_all_shards: radius.all_shards,
         tenants_on_some_shards: radius.some_shards,
-        quotas: quotas.collect(),
+        quotas: quotas(objects, id),
         budget: budget.as_ref().map(traffic::budget),
         exhausted_gateways: budget.map_or(0, |of| of.exhausted_gateways),
         rates: traffic::rates(rates(objects, id)),
@@ -152,17 +133,45 @@ fn name(id: &TenantId) -> &str {
     }
 }
 
-fn rates(objects: &Objects<'_>, id: &TenantId) -> PerSecond {
-    let index = objects.index();
-    let namespaces = match id {
-        TenantId::Tenant(name) => Vec::from_iter(index.selected_namespaces(name)),
+/// `None` for a namespace that no Tenant selects.
+fn object(id: &TenantId) -> Option<ObjectKey> {
+    match id {
+        TenantId::Tenant(name) => Some(Kind::Tenant.object("", name)),
+        TenantId::Namespace(_) => None,
+    }
+}
+
+/// The namespaces that belong to a tenant. An older Tenant can own some that it selects.
+fn namespaces<'a>(index: &'a Index, id: &'a TenantId) -> Vec<&'a String> {
+    let mut names = match id {
+        TenantId::Tenant(name) => index.selected_namespaces(name).collect(),
         TenantId::Namespace(name) => vec![name],
     };
-    let gateways = namespaces.iter().flat_map(|of| {
-        let gateways = index.gateways_with_listeners_in(of);
-        BTreeSet::from_iter(gateways.filter(|gateway| gateway.namespace == **of))
+    names.retain(|name| index.tenant_of(name) == *id);
+    names
+}
+
+/// The tier in effect.
+fn tier(objects: &Objects<'_>, id: &TenantId) -> String {
+    let mut pools = objects.planner.allocator().pools();
+    let assigned = pools.find_map(|(_, pool)| Some(pool.tenants().get(id)?.tier));
+    let tier = assigned.unwrap_or_else(|| TenantSettings::of(objects.index(), id).tier());
+    format!("{tier:?}")
+}
+
+fn quotas(objects: &Objects<'_>, id: &TenantId) -> Vec<Quota> {
+    let limits = TenantSettings::of(objects.index(), id).quota().named();
+    let used = objects.translation().used(id).named().into_iter();
+    let quotas = used.zip(limits).map(|((name, used), (_, limit))| Quota {
+        name: name.into(),
+        used: used.max(0).cast_unsigned().into(),
+        limit: limit.max(0).cast_unsigned().into(),
     });
-    gateways
-        .map(|of| objects.planner.recent_requests().of_gateway(of))
-        .sum()
+    quotas.collect()
+}
+
+fn rates(objects: &Objects<'_>, id: &TenantId) -> PerSecond {
+    let recent = objects.planner.recent_requests();
+    let namespaces = namespaces(objects.index(), id).into_iter();
+    namespaces.map(|name| recent.of_namespace(name)).sum()
 }

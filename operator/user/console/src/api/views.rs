@@ -184,6 +184,14 @@ pub(super) async fn tenants(
     list(&state, &user, "tenants", &query?.0).await
 }
 
+pub(super) async fn overview(
+    State(state): Shared,
+    Extension(user): CurrentUser,
+    query: ListParameters,
+) -> Result<Response> {
+    list(&state, &user, "overview", &query?.0).await
+}
+
 pub(super) async fn pool(State(state): Shared, Extension(user): CurrentUser) -> Result<Json<Pool>> {
     require_admin(&user)?;
     let (pool, replicas) = futures::try_join!(
@@ -253,7 +261,7 @@ pub(super) async fn health_of(
 }
 
 /// The query is written again from its type, so that a user cannot add the parameter of the scope.
-async fn list(
+pub(super) async fn list(
     state: &state::State,
     user: &User,
     path: &str,

@@ -36,7 +36,7 @@ spec: {ports: [{port: 80}]}
 ---
 ";
 
-const VIEWS: [&str; 12] = [
+const VIEWS: [&str; 16] = [
     "gateways?",
     "gateways?namespace=hidden&",
     "gateways?q=hidden&",
@@ -49,6 +49,10 @@ const VIEWS: [&str; 12] = [
     "health/HTTPRoute/hidden/a?",
     "object-problems?",
     "choices/own?",
+    "tenants/namespace/hidden?",
+    "tenants/namespace/edge?",
+    "routes?tenant=namespace/hidden&",
+    "object-problems?tenant=namespace/hidden&",
 ];
 
 struct Leader(Endpoint);

@@ -853,7 +853,7 @@ gateway?: string,
  */
 object?: string,
 /**
- * Only the Gateways of this tenant, `tenant/NAME` or `namespace/NAME`.
+ * Only the Gateways, routes, changes or problems of this tenant, `tenant/NAME` or `namespace/NAME`.
  */
 tenant?: string,
 /**
@@ -963,6 +963,44 @@ client: string | null, };
 export type Manager = "argoCd" | "flux" | "helm" | "flagger";
 
 /**
+ * A subject with one role in one namespace.
+ */
+export type Member = {
+/**
+ * `Group`, `ServiceAccount` or `User`.
+ */
+kind: string,
+/**
+ * For a ServiceAccount, `NAMESPACE/NAME`.
+ */
+name: string,
+/**
+ * The namespace of the RoleBinding.
+ */
+namespace: string,
+/**
+ * The name of the Role or ClusterRole.
+ */
+role: string, };
+
+/**
+ * The subjects of the RoleBindings in a tenant's namespaces. A folder has none.
+ */
+export type Members = {
+/**
+ * At most 200, sorted.
+ */
+items: Array<Member>,
+/**
+ * The namespaces in which the reader may not list RoleBindings.
+ */
+forbidden: Array<string>,
+/**
+ * Whether a limit has cut the list. Only the first 16 namespaces are read.
+ */
+isIncomplete: boolean, };
+
+/**
  * The Ingresses of a reader.
  */
 export type Migration = {
@@ -1019,6 +1057,19 @@ action: Action,
 lines: Array<string>, };
 
 /**
+ * An object with its health.
+ */
+export type ObjectHealth = {
+/**
+ * The object.
+ */
+object: ObjectRef,
+/**
+ * Its health.
+ */
+health: Health, };
+
+/**
  * One line of the list of problems.
  */
 export type ObjectProblem = {
@@ -1059,6 +1110,31 @@ namespace: string,
  * Its name.
  */
 name: string, };
+
+/**
+ * The totals of the reader's namespaces.
+ */
+export type Overview = {
+/**
+ * The number of tenants.
+ */
+tenants: number,
+/**
+ * The number of Gateways.
+ */
+gateways: number,
+/**
+ * The number of routes and Ingresses.
+ */
+routes: number,
+/**
+ * Their requests.
+ */
+traffic: Traffic,
+/**
+ * The 6 tenants with the most requests in the last minute, the busiest first.
+ */
+busiest: Array<TenantSummary>, };
 
 /**
  * A part of a list.
@@ -2007,6 +2083,91 @@ type: string,
 description: string, };
 
 /**
+ * One tenant. A reader must see at least one of its namespaces, or all namespaces.
+ */
+export type TenantDetail = {
+/**
+ * As in the overview.
+ */
+tenant: TenantSummary,
+/**
+ * The first 64 of its namespaces that the reader sees.
+ */
+namespaces: Array<string>,
+/**
+ * The number of its namespaces that the reader sees.
+ */
+namespaceCount: number,
+/**
+ * `spec.hostnames` of its Tenant.
+ */
+hostnames: Array<string>,
+/**
+ * Where its users ask for a higher quota.
+ */
+contact: string | null,
+/**
+ * `Shuffle`, `Shared` or `Dedicated`.
+ */
+tier: string,
+/**
+ * The shards that serve its Gateways.
+ */
+shards: Array<number>,
+/**
+ * The requests of the reader's namespaces.
+ */
+traffic: Traffic,
+/**
+ * The limits for its traffic that are set.
+ */
+rateLimits: Array<TenantRateLimit>,
+/**
+ * `None` unless the reader sees all its namespaces.
+ */
+totals: TenantTotals | null, };
+
+/**
+ * The health of a tenant's Gateways and routes; for an administrator, also of its Tenant.
+ */
+export type TenantHealth = {
+/**
+ * The worst state. `None` without objects, and instead of `live` if some are unchecked.
+ */
+state: State | null,
+/**
+ * The number of objects that are not live.
+ */
+affected: number,
+/**
+ * The number of objects beyond the first 500 Gateways and the first 500 routes. Routes with a
+ * problem are checked first.
+ */
+unchecked: number,
+/**
+ * The first 8 objects that are not live, the worst first.
+ */
+worst: Array<ObjectHealth>, };
+
+/**
+ * A limit for the traffic of a tenant.
+ */
+export type TenantRateLimit = {
+/**
+ * The field in `spec.budget`.
+ */
+name: string,
+/**
+ * Its value.
+ */
+limit: number,
+/**
+ * The current use, 0 to 100, rounded down to 10. `None` without a Tenant, and unless the
+ * reader sees all namespaces of the tenant.
+ */
+usedPercent: number | null, };
+
+/**
  * A Tenant, or a namespace with Gateways that no Tenant selects. The list begins with the smallest remaining budget.
  */
 export type TenantRow = {
@@ -2051,13 +2212,55 @@ budget: Budget | null,
  */
 exhaustedGateways: number,
 /**
- * The last minute.
+ * The last minute of its routes, also on the Gateways of others.
  */
 rates: Rates,
 /**
  * The messages of the conditions of its Tenant that are False.
  */
 problems: Array<string>, };
+
+/**
+ * The part of a tenant that is in the reader's namespaces.
+ */
+export type TenantSummary = {
+/**
+ * `tenant/NAME` or `namespace/NAME`.
+ */
+id: string,
+/**
+ * The number of its Gateways.
+ */
+gateways: number,
+/**
+ * The number of its routes and Ingresses.
+ */
+routes: number,
+/**
+ * The health of these objects.
+ */
+health: TenantHealth,
+/**
+ * The last minute.
+ */
+rates: Rates, };
+
+/**
+ * The figures that the operator has only for a whole tenant.
+ */
+export type TenantTotals = {
+/**
+ * Each quota with its use.
+ */
+quotas: Array<Quota>,
+/**
+ * Its error budgets.
+ */
+budget: Budget | null,
+/**
+ * The days with traffic among the last 100, oldest first.
+ */
+usage: Array<UsageDay>, };
 
 /**
  * A login with a pasted token. It has no `Debug`, so that no log can get it.
@@ -2067,6 +2270,49 @@ export type TokenLogin = {
  * A bearer token that the API server accepts.
  */
 token: string, };
+
+/**
+ * The HTTP requests of some namespaces. A request counts for the namespace of its route, and
+ * without a route for that of its Gateway. A new leader begins with none.
+ */
+export type Traffic = {
+/**
+ * The last minute.
+ */
+rates: Rates,
+/**
+ * The last 5 minutes, oldest first.
+ */
+history: Array<Sample>,
+/**
+ * The last 24 hours in periods of 15 minutes, oldest first. The last one is incomplete.
+ */
+day: Array<Sample>, };
+
+/**
+ * The traffic of a tenant on one day.
+ */
+export type UsageDay = {
+/**
+ * The start of the day in UTC, in seconds since the Unix epoch.
+ */
+at: number,
+/**
+ * HTTP and gRPC requests, including refused ones.
+ */
+requests: number,
+/**
+ * Bodies, tunnels and datagrams from clients.
+ */
+receivedBytes: number,
+/**
+ * Bodies, tunnels and datagrams to clients.
+ */
+sentBytes: number,
+/**
+ * CPU time of the shards; an estimate.
+ */
+cpuSeconds: number, };
 
 /**
  * The reader's objects that use another one.
