@@ -188,7 +188,7 @@ pools: []
 
 console:
   # Whether the chart installs the web console. It has no permissions, and uses the token of each user. The tenant roles can then also list
-  # Services, and RELEASE-platform-admin can create namespaces and Gateways.
+  # Services, and RELEASE-platform-admin can create namespaces and Gateways. All three can list RoleBindings.
   enabled: false
   # Address at which users open the console, as https://HOST or https://HOST:PORT. Empty: only through `kubectl port-forward`.
   url: ""

@@ -51,6 +51,10 @@ rules:
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gateways]
   verbs: [create]
+# The console shows the members of a tenant.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [rolebindings]
+  verbs: [list]
 {{- end }}
 ---
 # Manages Gateways and routes. Use a RoleBinding in each of the tenant's namespaces.
@@ -88,6 +92,10 @@ rules:
 # The console offers them as backends.
 - apiGroups: [""]
   resources: [services]
+  verbs: [list]
+# The console shows the members of a tenant.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [rolebindings]
   verbs: [list]
 {{- end }}
 ---
@@ -132,6 +140,10 @@ rules:
 # The console offers them as backends.
 - apiGroups: [""]
   resources: [services]
+  verbs: [list]
+# The console shows the members of a tenant.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [rolebindings]
   verbs: [list]
 {{- end }}
 ---
