@@ -366,7 +366,7 @@ let message = "spec.namespaces selects no namespace, so no Gateway can use spec.
         Some((
             Reason::BudgetExceeded,
             format!(
-                "spec.budget.{field} has limited traffic in the last minute; see `shardway top`"
+                "the tenant rate limit spec.budget.{field} has limited traffic in the last minute; see `shardway top`"
             ),
         ))
     }
