@@ -31,6 +31,7 @@ files! {
     pages: "pages",
     partial: "partial",
     rollouts: "rollouts",
+    tenants: "tenants",
 }
 
 #[test]

@@ -16,7 +16,7 @@ const up = await startUp({
 const send = await up.client('team-a/web');
 await until('the policy', async () => (await send('office.team-a.test')).status === 403);
 
-const way = (tab: Page) => tab.getByRole('region', { name: 'The way through team-a/web' });
+const way = (tab: Page) => tab.getByRole('region', { name: 'How team-a/web handles this request' });
 const urlField = (tab: Page) => tab.getByLabel('URL or curl command');
 
 async function ask(tab: Page, text: string) {

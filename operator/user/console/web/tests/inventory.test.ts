@@ -55,7 +55,7 @@ test('a route shows its rules and inherited policies, and Explain asks for a req
     await shows(card(tab, 'Rules'), ...texts, 'shop-v1');
     await shows(card(tab, 'Effective policies').getByRole('row'), 'clientIPs', '127.0.0.0/8', 'SecurityPolicy office-only', 'all rules');
     await tab.getByRole('main').getByRole('link', { name: 'Explain', exact: true }).click();
-    await shows(card(tab, 'The way through team-a/web'), path.split('/')[2] ?? '', 'Forwarded');
+    await shows(card(tab, 'How team-a/web handles this request'), path.split('/')[2] ?? '', 'Forwarded');
   }
 });
 

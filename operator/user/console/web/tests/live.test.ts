@@ -155,13 +155,13 @@ test('the theme follows the system, and a choice of theme and language lasts', a
   await tab.getByRole('button', { name: '中文' }).click();
   await tab.getByRole('heading', { name: '变更记录' }).waitFor();
   await open(tab, '/');
-  assert.deepEqual([await background(), await tab.title()], [dark, '网关 · Shardway']);
+  assert.deepEqual([await background(), await tab.title()], [dark, '概览 · Shardway']);
 });
 
 // This is the last test, because it stops the installation.
 test('the page keeps its data and says so when the console stops', async (t) => {
   const tab = await newTab(t, up.url);
-  await open(tab, '/');
+  await open(tab, '/gateways');
   await up.stop();
   await shows(tab.getByRole('alert'), 'The console does not answer', 'You see the last data');
   await tab.getByRole('link', { name: 'web', exact: true }).waitFor();

@@ -22,7 +22,7 @@ await up.write(
 );
 
 const PAGES = {
-  gateways: '/',
+  gateways: '/gateways',
   gateway: '/gateways/team-a/web',
   routes: '/routes',
   route: '/routes/HTTPRoute/team-a/shop',
@@ -70,7 +70,7 @@ test('the first load is at most 200 KB, and comes only from the console', async 
 test('a developer goes from the list of Gateways through the picture to a route', async (t) => {
   await traffic(t);
   const tab = await newTab(t, up.url);
-  await open(tab, '/');
+  await open(tab, '/gateways');
   await shows(row(tab, 'web'), /127(\.\d+){3}/, /HTTPS \d+/, '1 failing', /in \d+ (days|years)/, /left|Used up/, 'req/s', '% errors');
 
   await tab.getByRole('link', { name: 'web', exact: true }).click();
@@ -97,7 +97,7 @@ test('a developer goes from the list of Gateways through the picture to a route'
   await site.close();
 
   await tab.getByRole('main').getByRole('link', { name: 'Explain', exact: true }).click();
-  await shows(card(tab, 'The way through team-a/web'), 'https://shop.team-a.test', 'Forwarded');
+  await shows(card(tab, 'How team-a/web handles this request'), 'https://shop.team-a.test', 'Forwarded');
 });
 
 test('an administrator sees tenants, shards, and problems', async (t) => {
@@ -113,6 +113,7 @@ test('an administrator sees tenants, shards, and problems', async (t) => {
   await tab.getByRole('link', { name: 'Tenants' }).click();
   await shows(row(tab, 'globex'), 'team-b', /Gateways\s*1\/1/, '1 fully', 'Pool default');
   await tab.getByRole('link', { name: 'globex', exact: true }).click();
+  await tab.getByRole('link', { name: '1 Gateway' }).click();
   await shows(row(tab, 'api'), 'team-b');
   assert.equal(await row(tab, 'web').count(), 0);
   await tab.getByRole('button', { name: /Remove the filter Tenant/ }).click();

@@ -33,6 +33,9 @@ export function withQuery(path: string, query: Query = {}): string {
 /** `KIND/NAMESPACE/NAME` for a URL. */
 export const objectPath = ({ kind, namespace, name }: T.ObjectRef) => [kind, namespace || '-', name].map(encodeURIComponent).join('/');
 
+/** `tenant/NAME` or `namespace/NAME` for a URL. */
+export const tenantPath = (id: string) => id.replace(/(?<=\/).*/s, encodeURIComponent);
+
 /** The session sets this, to ask for a login after a 401. */
 export const hooks = { unauthenticated: () => {} };
 
@@ -85,6 +88,9 @@ export const api = {
   problems: (query?: T.ListQuery) => get<T.Page<T.ObjectProblem>>('/object-problems', query),
   choices: (namespace: string) => get<T.Choices>(`/choices/${encodeURIComponent(namespace)}`),
   tenants: (query?: T.ListQuery) => get<T.Page<T.TenantRow>>('/tenants', query),
+  tenant: (id: string) => get<T.TenantDetail>(`/tenants/${tenantPath(id)}`),
+  members: (id: string) => get<T.Members>(`/tenants/${tenantPath(id)}/members`),
+  overview: (namespace?: string) => get<T.Overview>('/overview', { namespace }),
   pool: () => get<T.Pool>('/pool'),
   loginOptions: () => get<T.LoginOptions>('/login'),
   login: (token: string) => post<object>('/login', { token } satisfies T.TokenLogin),

@@ -8,6 +8,7 @@
   import Gateways from '../pages/Gateways.svelte';
   import Migration from '../pages/migration/Migration.svelte';
   import NoNamespace from '../pages/NoNamespace.svelte';
+  import Overview from '../pages/Overview.svelte';
   import Policies from '../pages/Policies.svelte';
   import Problems from '../pages/Problems.svelte';
   import Rollouts from '../pages/rollouts/Rollouts.svelte';
@@ -16,6 +17,7 @@
   import SearchAll from '../pages/SearchAll.svelte';
   import Services from '../pages/Services.svelte';
   import Shards from '../pages/Shards.svelte';
+  import Tenant from '../pages/tenant/Tenant.svelte';
   import Tenants from '../pages/Tenants.svelte';
   import Button from '../ui/Button.svelte';
   import EmptyState from '../ui/EmptyState.svelte';
@@ -28,6 +30,7 @@
   const place = placeOf(router.path);
 
   const LISTS = {
+    overview: Overview,
     gateways: Gateways,
     routes: Routes,
     search: SearchAll,
@@ -42,7 +45,7 @@
     tenants: Tenants,
     shards: Shards,
   };
-  const needsAdmin = ['tenants', 'shards'].includes(sectionOf(place) ?? '');
+  const needsAdmin = place.page !== 'tenant' && ['tenants', 'shards'].includes(sectionOf(place) ?? '');
 </script>
 
 {#snippet failed()}
@@ -64,6 +67,8 @@
     </EmptyState>
   {:else if place.page === 'gateway'}
     <Gateway object={place.object} />
+  {:else if place.page === 'tenant'}
+    <Tenant id={place.id} />
   {:else if place.page === 'route'}
     <Route object={place.object} />
   {:else if place.page === 'routeEditor'}

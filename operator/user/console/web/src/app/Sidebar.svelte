@@ -8,6 +8,7 @@
   import type { IconName } from '../ui/icons';
   import Brand from './Brand.svelte';
   import { live } from './live.svelte';
+  import { sectionLink } from './namespace.svelte';
   import type { Section } from './pages';
   import Preferences from './Preferences.svelte';
   import { router } from './router.svelte';
@@ -15,6 +16,8 @@
 
   let { section }: { section: Section | undefined } = $props();
 
+  // A member reaches the page of a tenant from the overview.
+  const current = $derived(section === 'tenants' && !session.value.admin ? 'overview' : section);
   const problems = live(() => api.problems({ limit: 1 }));
   let menuOpen = $state(false);
   let logoutError = $state<ApiError>();
@@ -29,7 +32,7 @@
 
 {#snippet entry(name: Section, icon: IconName, total = 0)}
   <li>
-    <a href="/{name}" aria-current={name === section ? 'page' : undefined}>
+    <a href={sectionLink(name)} aria-current={name === current ? 'page' : undefined}>
       <Icon name={icon} size={17} />{t.nav[name]}
       {#if total}<span class="count">{count(total)}</span>{/if}
     </a>
@@ -39,7 +42,7 @@
 <header>
   <div class="sticky">
     <div class="bar">
-      <a class="brand" href="/"><Brand /></a>
+      <a class="brand" href={sectionLink('overview')}><Brand /></a>
       <span class="toggle">
         <Button
           variant="ghost"
@@ -54,6 +57,7 @@
     <div id="menu" class={{ menuOpen }}>
       <nav aria-label={t.nav.label}>
         <ul class="plain">
+          {@render entry('overview', 'home')}
           {@render entry('search', 'search')}
           {@render entry('gateways', 'gateway')}
           {@render entry('routes', 'route')}

@@ -1,5 +1,5 @@
 // The addresses of the pages of objects.
-import { objectPath, withQuery } from '../api/client';
+import { objectPath, tenantPath, withQuery } from '../api/client';
 import type { FailedRequest, ObjectRef } from '../api/types';
 
 /** `promote` leaves one backend in a rule, `restore` writes the served version into the manifest, and `skipStage` lets all shards serve it. */
@@ -20,10 +20,16 @@ export const objectKey = (object: ObjectRef) => `${object.kind}/${object.namespa
 const EDITABLE =
   /(Route|Policy)$|^(Gateway|GatewayClass|Ingress|ListenerSet|ReferenceGrant|Rollback|RouteFilter|XBackend|Tenant|ShardPool)$/;
 
+/** The page of `tenant/NAME` or `namespace/NAME`. */
+export const tenantLink = (id: string) => `/tenants/${tenantPath(id)}`;
+
+export const tenantName = (id: string) => id.slice(id.indexOf('/') + 1);
+
 /** The page that shows an object; for a kind without one, its YAML. */
 export function objectLink(object: ObjectRef): string | undefined {
   if (isHidden(object)) return undefined;
   if (object.kind === 'Gateway') return `/gateways/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}`;
+  if (object.kind === 'Tenant' && object.name !== 'default') return tenantLink(`tenant/${object.name}`);
   if (isRoute(object.kind)) return `/routes/${objectPath(object)}`;
   if (object.kind === 'Service') return withQuery('/services', { namespace: object.namespace, q: object.name });
   return editLink(object);

@@ -3,6 +3,7 @@ import type { ObjectRef } from '../api/types';
 import { isPolicy, isRoute } from './links';
 
 const SECTIONS = [
+  'overview',
   'search',
   'gateways',
   'routes',
@@ -23,13 +24,14 @@ export type Section = (typeof SECTIONS)[number];
 export type Place =
   | { page: Section | 'newTenant' | 'notFound' }
   | { page: 'gateway' | 'route' | 'replaceCertificate'; object: ObjectRef }
+  | { page: 'tenant'; id: string }
   | { page: 'routeEditor'; namespace?: string; name?: string }
   | { page: 'documentEditor'; kind: string; namespace?: string; name?: string };
 
 export function placeOf(path: string): Place {
   const parts = segments(path);
   if (!parts) return { page: 'notFound' };
-  const [first = 'gateways', a = '', b = '', c = '', d] = parts;
+  const [first = 'overview', a = '', b = '', c = '', d] = parts;
   const namespace = b === '-' ? '' : b;
   const section = SECTIONS.find((name) => name === first);
   if (section && parts.length <= 1) return { page: section };
@@ -50,9 +52,17 @@ export function placeOf(path: string): Place {
       return { page: 'documentEditor', kind: a };
     case 'tenants/2':
       return { page: a === 'new' ? 'newTenant' : 'notFound' };
+    case 'tenants/3':
+      return a === 'tenant' || a === 'namespace' ? { page: 'tenant', id: `${a}/${b}` } : { page: 'notFound' };
     default:
       return { page: 'notFound' };
   }
+}
+
+/** The start page of earlier releases was the list of Gateways. Returns today's address for a link to it that has a filter. */
+export function movedTo({ pathname, search, searchParams }: URL): string | undefined {
+  const isList = ['q', 'namespace', 'tenant', 'failing', 'sort', 'offset'].some((name) => searchParams.has(name));
+  return pathname === '/' && isList ? `/gateways${search}` : undefined;
 }
 
 /** The entry of the navigation to which a page belongs. */
@@ -65,6 +75,7 @@ export function sectionOf(place: Place): Section | undefined {
       return 'routes';
     case 'replaceCertificate':
       return 'certificates';
+    case 'tenant':
     case 'newTenant':
       return 'tenants';
     case 'documentEditor':

@@ -31,6 +31,20 @@ export function percent(part: number, digits = 1): string {
 /** Milliseconds, and seconds from 1 s on. */
 export const duration = (ms: number) => (ms < 1000 ? `${count(ms)} ms` : `${number(ms / 1000, { maximumFractionDigits: 1 })} s`);
 
+/** A count, from 10,000 on with three digits. */
+export const compact = (value: number) =>
+  value < 10_000 ? count(value) : number(value, { notation: 'compact', maximumSignificantDigits: 3 });
+
+/** An amount of data in the largest unit of which it has at least one. */
+export function size(byteCount: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, at) => byteCount >= 1024 ** at),
+  );
+  return `${number(byteCount / 1024 ** power, { maximumFractionDigits: 1 })} ${units[power]}`;
+}
+
 export function bytes(value: number): string {
   const mebibytes = value / 2 ** 20;
   return mebibytes < 1024 ? `${count(Math.round(mebibytes))} MiB` : `${number(mebibytes / 1024, { maximumFractionDigits: 1 })} GiB`;
@@ -51,6 +65,10 @@ export function relativeTime(atMs: number, nowMs: number): string | undefined {
 }
 
 export const dateTime = (atMs: number) => new Date(atMs).toLocaleString(language.tag, { dateStyle: 'medium', timeStyle: 'medium' });
+
+/** A day in UTC, without its year. */
+export const utcDay = (atMs: number) =>
+  new Date(atMs).toLocaleDateString(language.tag, { month: 'short', day: 'numeric', timeZone: 'UTC' });
 
 export const clockTime = (atMs: number, withSeconds = false) =>
   new Date(atMs).toLocaleTimeString(language.tag, { timeStyle: withSeconds ? 'medium' : 'short', hourCycle: 'h23' });

@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { api, withQuery } from '../api/client';
+  import { api } from '../api/client';
   import type { TenantRow } from '../api/types';
-  import { editLink } from '../app/links';
+  import { editLink, tenantLink } from '../app/links';
   import { live } from '../app/live.svelte';
   import { t } from '../i18n';
   import { count, list as listed } from '../i18n/format';
@@ -56,7 +56,7 @@
           <tr>
             <th scope="row">
               <div class="title">
-                <a class="name truncate" href={withQuery('/gateways', { tenant: row.id })} title={name}>{name}</a>
+                <a class="name truncate" href={tenantLink(row.id)} title={name}>{name}</a>
                 {#if kind === 'tenant'}
                   <Button
                     variant="ghost"

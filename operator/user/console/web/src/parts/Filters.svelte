@@ -2,9 +2,9 @@
 <script lang="ts">
   import type { SortKey } from '../api/types';
   import { router } from '../app/router.svelte';
-  import { session } from '../app/session.svelte';
   import { t } from '../i18n';
   import Button from '../ui/Button.svelte';
+  import NamespaceFilter from './NamespaceFilter.svelte';
   import Search from './Search.svelte';
   import SortBy from './SortBy.svelte';
 
@@ -14,23 +14,11 @@
     failing,
     sort,
   }: { search: string; namespaces?: boolean; failing?: boolean; sort?: SortKey[] } = $props();
-
-  const namespace = $derived(router.param('namespace'));
-  const choices = $derived([...new Set([...session.value.namespaces, namespace])].filter(Boolean));
 </script>
 
 <div class="row" role="search">
   <Search label={search} />
-  {#if namespaces && (choices.length > 1 || namespace)}
-    <select
-      aria-label={t.list.namespace}
-      value={namespace}
-      onchange={(event) => router.set({ namespace: event.currentTarget.value, offset: 0 })}
-    >
-      <option value="">{t.list.allNamespaces}</option>
-      {#each choices as name (name)}<option value={name}>{name}</option>{/each}
-    </select>
-  {/if}
+  {#if namespaces}<NamespaceFilter onselect={(namespace) => router.set({ namespace, offset: 0 })} />{/if}
   {#if sort}<SortBy keys={sort} />{/if}
   {#if failing}
     <label class="row">
@@ -53,14 +41,6 @@
 </div>
 
 <style>
-  select {
-    width: 190px;
-  }
-  @container main (width < 520px) {
-    select {
-      flex: 1 1 150px;
-    }
-  }
   label {
     gap: 4px;
     min-height: 36px;

@@ -1,6 +1,7 @@
-<!-- The last changes of a Gateway or of one object. -->
+<!-- The last changes of a Gateway, an object, a tenant or a namespace, or of all. -->
 <script lang="ts">
   import { api, withQuery } from '../api/client';
+  import type { ListQuery } from '../api/types';
   import { objectKey } from '../app/links';
   import { live } from '../app/live.svelte';
   import { t } from '../i18n';
@@ -10,9 +11,9 @@
   import Skeleton from '../ui/Skeleton.svelte';
   import ChangeList from './ChangeList.svelte';
 
-  let { gateway, object }: { gateway?: string; object?: string } = $props();
+  let { gateway, object, tenant, namespace }: Pick<ListQuery, 'gateway' | 'object' | 'tenant' | 'namespace'> = $props();
 
-  const changes = live(() => api.changes({ gateway, object, limit: 4 }));
+  const changes = live(() => api.changes({ gateway, object, tenant, namespace, limit: 4 }));
 
   // The other objects of a revision would hide the one that the page is about.
   const items = $derived(
@@ -23,7 +24,7 @@
 </script>
 
 <Card title={t.changes.recent} flush>
-  {#snippet actions()}<a class="small" href={withQuery('/changes', { gateway, object })}>{t.changes.all}</a>{/snippet}
+  {#snippet actions()}<a class="small" href={withQuery('/changes', { gateway, object, tenant, namespace })}>{t.changes.all}</a>{/snippet}
   {#if changes.error}
     <ErrorState error={changes.error} retry={changes.refresh} />
   {:else if !items}

@@ -41,6 +41,10 @@ const OWN: Request[] = [
     ]),
   ),
   ['/rollouts'],
+  ...['/overview', '/tenants/namespace/shop', '/tenants/namespace/shop/members'].flatMap((path): Request[] => [
+    [path],
+    [`${path}?visible=zebra`],
+  ]),
   [`/previous-revision?revision=${oldestRevision}`],
   ...HISTORY.flatMap((path) => ['', '&visible=zebra', '&namespace=zebra'].map((query): Request => [path + query])),
   ...GATEWAYS.flatMap((gateway): Request[] => [
@@ -67,6 +71,13 @@ const GUESSES: Request[] = [
     '/session?namespace=zebra',
     '/tenants',
     '/tenants?q=zebra',
+    '/tenants/tenant/zebra',
+    '/tenants/tenant/zebra/members',
+    '/tenants/namespace/zebra',
+    '/overview?namespace=zebra',
+    '/routes?tenant=tenant/zebra',
+    '/changes?tenant=tenant/zebra',
+    '/object-problems?tenant=tenant/zebra',
     '/pool',
     '/choices/zebra',
     '/gateways/zebra/zebra-gateway',
@@ -124,7 +135,7 @@ const COLLISIONS: Request[] = [
 /** The response, without the fields that change with the time, or with each revision of the cluster. */
 async function answer(client: Client, request: Request) {
   const { status, body } = await client.call(...request);
-  const volatile = ['history', 'rates', 'budget', 'revision', 'tookMs', 'shards'];
+  const volatile = ['history', 'day', 'usage', 'rates', 'budget', 'revision', 'tookMs', 'shards'];
   return { status, body: JSON.parse(body, (key, value: unknown) => (volatile.includes(key) ? undefined : value)) as unknown };
 }
 

@@ -22,6 +22,8 @@ suite('a tenant', () => {
   test('each page shows only its namespace', async (t) => {
     const tab = await loggedIn(t, operator);
     for (const [path, text] of [
+      ['/', 'Your tenants'],
+      ['/tenants/namespace/shop', 'default/olivia'],
       ['/gateways', 'shared'],
       ['/gateways/shop/web', 'cart'],
       ['/gateways/platform/shared', 'cart'],

@@ -424,7 +424,7 @@ export const en = {
       add: 'Add a domain',
       hint: 'Other tenants cannot use these names, or names below them.',
     },
-    contact: { label: 'Contact', hint: 'Whom its users ask for a higher quota.' },
+    contact: { label: 'Contact', hint: 'Tell the team who to ask for a higher quota or another hostname.' },
     limits: 'Quotas and budget',
     defaults: 'The defaults of the installation',
     default: 'Default',

@@ -400,7 +400,7 @@ export const zh: typeof en = {
       Dedicated: '使用不服务其他租户的专属分片。',
     },
     hostnames: { label: '域名', item: '域名', add: '添加域名', hint: '其他租户不能使用这些域名及其子域名。' },
-    contact: { label: '联系人', hint: '该租户的用户需要提高配额时联系谁。' },
+    contact: { label: '联系人', hint: '告诉团队：需要提高配额或增加域名时该找谁。' },
     limits: '配额和流量预算',
     defaults: '使用平台默认值',
     default: '默认',
