@@ -180,9 +180,8 @@ impl Planner {
         self.adopt_pool(committed, &used_shards, &mut plan);
         self.adopted.extend(adopted);
         if !assumed.is_subset(&self.adopted) {
-            self.versions.environment().retain_assumed(&self.adopted);
-            let rest = self.versions.assumed_served().clone();
-            self.versions.assume_served(committed, rest);
+            self.versions
+                .assume_served(committed, &self.adopted, BTreeMap::new());
         }
         plan
     }
@@ -286,15 +285,14 @@ impl Planner {
         if keys.is_empty() {
             return keys;
         }
-        self.versions.environment().retain_assumed(&self.adopted);
-        let mut all = self.versions.assumed_served().clone();
-        all.extend(staying.into_iter().filter_map(|(key, pool)| {
+        let new = staying.into_iter().filter_map(|(key, pool)| {
             let has_ports = !locations.get(&key)?.bindings.is_empty();
             let served =
                 ServedAs::adopted(self.index(), self.index().gateway(&key)?, pool, has_ports);
             Some((key, served))
-        }));
-        self.versions.assume_served(committed, all);
+        });
+        let new = new.collect();
+        self.versions.assume_served(committed, &self.adopted, new);
         keys
     }
 

@@ -73,6 +73,8 @@ pub struct Planner {
     pub(crate) former_addresses: BTreeMap<GatewayKey, Vec<FormerAddress>>,
     /// Gateways that shards serve from an earlier history.
     pub(crate) adopted: BTreeSet<GatewayKey>,
+    /// Whether [`Planner::restore`] has read the committed state since the last reconciliation.
+    pub(crate) is_restored: bool,
     /// Gateways that must be planned again when their large change has ended.
     postponed: BTreeSet<GatewayKey>,
     /// It has the type of a secret, so that `Debug` hides it.
@@ -111,6 +113,7 @@ impl Planner {
             out_of_service: None,
             former_addresses: BTreeMap::new(),
             adopted: BTreeSet::new(),
+            is_restored: false,
             postponed: BTreeSet::new(),
             secret_seed: None,
             journal: Journal::default(),
@@ -160,7 +163,7 @@ impl Planner {
     /// input causes no step. Events cost O(changed entries).
     pub fn apply(&mut self, committed: &RoutingSnapshot, input: Input<'_>) -> Option<Change> {
         let unread = match input {
-            Input::Reconcile(unread) => Some(unread),
+            Input::Reconcile(unread) | Input::TakeOver { unread, .. } => Some(unread),
             _ => None,
         };
         let shards_of = |gateway: &GatewayKey| self.allocator.shards(gateway);
@@ -632,7 +635,7 @@ impl Planner {
 
 /// The committed state.
 impl Planner {
-    /// Takes over the committed allocations and the fallbacks of routes, whichever leader made them. Call [`Planner::reconcile`] next.
+    /// Takes over the committed allocations, whichever leader made them. Call [`Planner::reconcile`] next.
     pub fn restore(&mut self, committed: &RoutingSnapshot) {
         let (translation, adopted) = (self.versions.translation(), &self.adopted);
         self.allocator.restore(committed.facts(), |gateway| {
@@ -654,7 +657,7 @@ impl Planner {
         self.restore_former_addresses(committed);
         self.restore_sharded_fronts(committed);
         self.restore_tenancy(committed);
-        self.versions.restore_admitted(committed, &self.adopted);
+        self.is_restored = true;
         self.gc = FactGc::default();
         self.shard_zones = ShardZones::default();
         self.parts = Parts::default();

@@ -17,8 +17,12 @@ impl Planner {
     /// Plans the difference between all objects and the committed state. Objects that are rejected or unread stay as they are
     /// committed. Cost: O(committed entries).
     pub fn reconcile(&mut self, committed: &RoutingSnapshot, unread: &Unread) -> Change {
-        self.apply(committed, Input::Reconcile(unread))
-            .unwrap_or_default()
+        let adopted = std::mem::take(&mut self.is_restored).then(|| self.adopted.clone());
+        let input = match &adopted {
+            Some(adopted) => Input::TakeOver { unread, adopted },
+            None => Input::Reconcile(unread),
+        };
+        self.apply(committed, input).unwrap_or_default()
     }
 
     /// Plans all entries and facts, and lists all Gateways and statuses in the update.

@@ -27,7 +27,16 @@ pub enum Input<'a> {
     ContinueLargeChanges,
     /// All objects must be compared with the committed state. The update lists no entries; the
     /// caller compares the whole translation.
+    /// The first one of a leader is an [`Input::TakeOver`].
     Reconcile(&'a Unread),
+    /// The committed state may not be the result of the last updates. As [`Input::Reconcile`], but
+    /// it first takes over what that state has admitted, and its fallbacks.
+    TakeOver {
+        /// The objects that the source lacks.
+        unread: &'a Unread,
+        /// The Gateways that shards still serve from a lost state.
+        adopted: &'a BTreeSet<GatewayKey>,
+    },
     /// A second has passed. It has no update, but can make a step due.
     Reports {
         /// The last report of each shard.

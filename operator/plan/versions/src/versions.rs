@@ -13,7 +13,7 @@ use operator_objects::spec::Event;
 use operator_translate::{ServedAs, Translation};
 
 use crate::context::Clock;
-use crate::leader::{HoldReport, Leader};
+use crate::leader::{HoldReport, Leader, Rehearsal};
 use crate::rollbacks::Selection;
 use crate::stages::ShardsOf;
 use crate::store::{Environment, Scope, Store, authorizers, fallbacks};
@@ -28,6 +28,8 @@ pub struct Versions {
     /// Whether objects have changed without an update, and so have bypassed the holds and the
     /// review.
     needs_reconciliation: bool,
+    /// Whether another leader may have committed since the last update.
+    needs_takeover: bool,
 }
 
 /// Changes.
@@ -38,6 +40,7 @@ impl Versions {
             store: Store::new(settings),
             leader: Leader::default(),
             needs_reconciliation: false,
+            needs_takeover: false,
         }
     }
 
@@ -51,8 +54,15 @@ impl Versions {
         input: Input<'_>,
         shards_of: ShardsOf<'_, '_>,
     ) -> Option<Update> {
-        if matches!(input, Input::Reconcile(_)) {
-            self.needs_reconciliation = false;
+        let input = match input {
+            Input::Reconcile(unread) if self.needs_takeover => Input::TakeOver {
+                unread,
+                adopted: const { &BTreeSet::new() },
+            },
+            input => input,
+        };
+        if matches!(input, Input::Reconcile(_) | Input::TakeOver { .. }) {
+            (self.needs_reconciliation, self.needs_takeover) = (false, false);
         } else if self.needs_reconciliation {
             let Input::Events { events, .. } = input else {
                 return None;
@@ -70,6 +80,10 @@ impl Versions {
             } => leader.receive(store, committed, events, unread_has_changed),
             Input::ContinueLargeChanges => leader.continue_large_changes(store, committed),
             Input::Reconcile(unread) => leader.reconcile(store, committed, unread),
+            Input::TakeOver { unread, adopted } => {
+                store.restore_admitted(committed, adopted);
+                leader.reconcile(store, committed, unread)
+            }
             Input::Reports { reports, stopping } => {
                 leader.tick(store, committed, reports, stopping);
                 return None;
@@ -116,7 +130,7 @@ impl Versions {
 
     /// Stores the first objects without translating them.
     pub fn load(&mut self, events: Vec<Event>) {
-        self.needs_reconciliation = true;
+        (self.needs_reconciliation, self.needs_takeover) = (true, true);
         self.store.load(events);
     }
 
@@ -152,17 +166,6 @@ impl Versions {
         self.leader.set_clock(clock);
     }
 
-    /// Takes over what the last leader has admitted, and its fallbacks. No reconciliation does
-    /// that, so a new leader calls it before its first one. Shards still serve the `adopted`
-    /// Gateways from a lost state. Cost: O(committed entries).
-    pub fn restore_admitted(
-        &mut self,
-        committed: &RoutingSnapshot,
-        adopted: &BTreeSet<GatewayKey>,
-    ) {
-        self.store.restore_admitted(committed, adopted);
-    }
-
     /// Takes over the committed format level, the holds, and the last valid versions of objects
     /// that are rejected or unread. Each reconciliation does that too; call it only to read these
     /// versions earlier. Cost: O(objects).
@@ -170,20 +173,22 @@ impl Versions {
         self.leader.restore(&mut self.store, committed, unread);
     }
 
-    /// Translates all Gateways as if the state had these too, because shards serve them from a lost
-    /// one. That holds until the next call, and after [`Versions::restore_admitted`].
+    /// Translates all Gateways as if the state had the `new` ones too, because shards serve them
+    /// from a lost state. Those of earlier calls still count if they are among the `adopted` ones,
+    /// here and in an [`Input::TakeOver`].
     pub fn assume_served(
         &mut self,
         committed: &RoutingSnapshot,
-        adopted: BTreeMap<GatewayKey, ServedAs>,
+        adopted: &BTreeSet<GatewayKey>,
+        new: BTreeMap<GatewayKey, ServedAs>,
     ) {
-        self.store.assume_served(committed, adopted);
+        self.store.assume_served(committed, adopted, new);
         self.translate_all();
     }
 
     /// Discards the state that only a leader needs.
     pub fn stop_leading(&mut self) {
-        self.needs_reconciliation = true;
+        (self.needs_reconciliation, self.needs_takeover) = (true, true);
         self.leader.forget(&mut self.store);
         self.store.stop_leading();
     }
@@ -240,9 +245,10 @@ impl Versions {
         )
     }
 
-    /// The Gateways of [`Versions::assume_served`].
-    pub fn assumed_served(&self) -> &BTreeMap<GatewayKey, ServedAs> {
-        self.store.assumed_served()
+    /// Copies what a [`Rehearsal`] of unsaved changes needs. Returns `None` if none of their objects
+    /// is held, or would be. Cost: O(their neighbourhood + the rules of their Gateways).
+    pub fn rehearsal(&self, committed: &RoutingSnapshot, events: Vec<Event>) -> Option<Rehearsal> {
+        self.leader.rehearsal(&self.store, committed, events)
     }
 
     /// The Secrets and ConfigMaps that a source of single objects must read. Cost: O(references).

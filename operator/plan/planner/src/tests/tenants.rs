@@ -431,7 +431,11 @@ fn a_listener_set_waits_for_the_quota_of_its_own_tenant_also_under_a_new_leader(
         let mut next = world_of(&[&first[..], &later].concat()).planner;
         next.restore(&world.committed);
         next.reconcile(&world.committed, &Unread::default());
-        for planner in [&world.planner, &next] {
+        // The first reconciliation of a leader needs no earlier call for that.
+        let mut elected = world_of(&[&first[..], &later].concat()).planner;
+        elected.stop_leading();
+        elected.reconcile(&world.committed, &Unread::default());
+        for planner in [&world.planner, &next, &elected] {
             let refusal = set_status(planner, "b", "w");
             assert!(
                 refusal.contains("1 of 1 listeners; delete one, or ask"),

@@ -30,7 +30,6 @@ impl Store {
         committed: &RoutingSnapshot,
         adopted: &BTreeSet<GatewayKey>,
     ) {
-        self.environment().retain_assumed(adopted);
         let (index, translation) = (&mut self.model.index, &mut self.model.translation);
         let mut taken = Taken {
             reservations: reservations(committed),
@@ -48,26 +47,22 @@ impl Store {
         if fallbacks::restore(index, committed) {
             self.is_translated = false;
         }
-        self.restore_served(committed);
+        self.assume_served(committed, adopted, BTreeMap::new());
         if !adopted.is_empty() {
             self.model.translation.admit_all_sizes();
         }
     }
 
+    /// Tells the translation how the committed Gateways are served, and those of a lost state.
     pub(crate) fn assume_served(
         &mut self,
         committed: &RoutingSnapshot,
-        adopted: BTreeMap<GatewayKey, ServedAs>,
+        adopted: &BTreeSet<GatewayKey>,
+        new: BTreeMap<GatewayKey, ServedAs>,
     ) {
-        self.assumed_served = adopted;
-        self.restore_served(committed);
-    }
-
-    pub(crate) fn assumed_served(&self) -> &BTreeMap<GatewayKey, ServedAs> {
-        &self.assumed_served
-    }
-
-    fn restore_served(&mut self, committed: &RoutingSnapshot) {
+        self.assumed_served
+            .retain(|gateway, _| adopted.contains(gateway));
+        self.assumed_served.extend(new);
         let pools = pool_names(committed);
         let mut served = self.assumed_served.clone();
         served.extend(live_gateways(committed).filter_map(|(key, _)| {

@@ -79,12 +79,4 @@ impl<'a> Environment<'a> {
     pub fn forget_served(self, gateway: &GatewayKey) {
         self.0.model.translation.forget_served(gateway);
     }
-
-    /// Ends the effect of [`crate::Versions::assume_served`] for the Gateways that are not in
-    /// `adopted`.
-    pub fn retain_assumed(self, adopted: &BTreeSet<GatewayKey>) {
-        self.0
-            .assumed_served
-            .retain(|gateway, _| adopted.contains(gateway));
-    }
 }
