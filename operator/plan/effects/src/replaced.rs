@@ -26,7 +26,7 @@ const LISTENER_CHANGES_MAX: usize = 4;
 const RULE_CHANGES_MAX: usize = 2;
 
 /// The recent changes of entries that can cost requests their route or their backend.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub struct ReplacedEntries {
     all: VecDeque<Replaced>,
     /// The number of the current commit.
@@ -34,7 +34,7 @@ pub struct ReplacedEntries {
     now: Duration,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Replaced {
     commit: u64,
     at: Duration,

@@ -135,22 +135,6 @@ impl<'a> Records<'a> {
         })
     }
 
-    /// Returns the hold that a new version of an object would get, if no Rollback pins it. The
-    /// review can end that hold at once.
-    pub fn hold_of_edit(
-        &self,
-        committed: &RoutingSnapshot,
-        key: &ObjectKey,
-        new: &Version,
-    ) -> Option<Cause> {
-        cause_of_hold(self.versions.holds().hold_of_edit(committed, key, new)?)
-    }
-
-    /// Returns whether a new version of a held object changes only weights, which take effect at once.
-    pub fn serves_weights_of(&self, key: &ObjectKey, new: &Version) -> bool {
-        self.versions.holds().serves_weights_of(key, new)
-    }
-
     /// Returns the Rollback that pins an object.
     pub fn rollback_of(&self, key: &ObjectKey) -> Option<ObjectKey> {
         self.versions.holds().rollback_of(key)

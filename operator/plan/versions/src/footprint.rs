@@ -21,7 +21,7 @@ use crate::context::Context;
 use crate::holds::Holds;
 
 /// The objects and the requests that one object with two versions can affect.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Footprint {
     /// The object's Namespace, parents, Gateways, targets, backends and RouteFilters, in any
     /// version.

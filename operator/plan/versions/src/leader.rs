@@ -19,6 +19,7 @@
 
 mod admission;
 mod pins;
+mod rehearsal;
 mod report;
 mod steps;
 mod takeover;
@@ -33,12 +34,13 @@ use api_snapshot::{ChangeNote, Delta, FactKey, Level, RoutingSnapshot};
 use operator_effects::Violation;
 use operator_last_good::committed::committed_spec;
 
+pub use self::rehearsal::{Forecast, Rehearsal, Wait};
 pub use self::report::{HoldReport, Notice};
 pub use self::steps::REVERTED;
 use crate::batches::Batches;
 use crate::context::{Clock, Context};
 use crate::holds::{Hold, Holds};
-use crate::review::{Comparer, Occasion, Review};
+use crate::review::{Comparer, Occasion, Review, Violations};
 use crate::rollbacks::Rollbacks;
 use crate::stages::Stages;
 use crate::store::{Scope, Store, Switch, fallbacks};
@@ -105,7 +107,7 @@ impl Leader {
         mut update: Update,
         switches: &[Switch],
     ) -> Update {
-        let released = self.end_unsafe_versions(store, committed, &mut update, occasion);
+        let (released, _) = self.end_unsafe_versions(store, committed, &mut update, occasion);
         store.kept().remove_replaced_rules(&mut update.changes);
         self.store_fallbacks(store, std::mem::take(&mut update.fallbacks));
         let changed = switches
@@ -138,18 +140,18 @@ impl Leader {
     }
 
     /// Ends the holds and the fallbacks that must end, and adds the effects to `translated`.
-    /// Returns the released objects.
+    /// Returns the released objects, and the violations that have caused it.
     fn end_unsafe_versions(
         &mut self,
         store: &mut Store,
         committed: &RoutingSnapshot,
         translated: &mut Update,
         occasion: Occasion,
-    ) -> Vec<Switch> {
+    ) -> (Vec<Switch>, Violations) {
         let context = Context::new(committed, store, self.clock);
         self.review
             .begin(context, &mut self.holds, translated, occasion);
-        let mut released = Vec::new();
+        let (mut released, mut causes) = (Vec::new(), Violations::new());
         // Each round ends a hold or a fallback.
         loop {
             let context = Context::new(committed, store, self.clock);
@@ -161,14 +163,16 @@ impl Leader {
                 occasion,
             );
             if violations.is_empty() {
-                return released;
+                return (released, causes);
             }
             for (key, violation) in &violations {
                 self.record_violation(key, violation);
             }
             let (held, falling_back): (BTreeSet<_>, BTreeSet<_>) = violations
-                .into_keys()
+                .keys()
+                .cloned()
                 .partition(|key| self.holds.contains(key));
+            causes.extend(violations);
             let switches = self.release_with_batch_mates(context, held);
             let routes = falling_back.iter().filter_map(RouteKey::of).collect();
             store.switch(&switches);

@@ -43,7 +43,7 @@ mod update;
 mod versions;
 
 pub use context::Clock;
-pub use leader::{HoldReport, Notice, REVERTED};
+pub use leader::{Forecast, HoldReport, Notice, REVERTED, Rehearsal, Wait};
 pub use operator_last_good::committed::{
     committed_fact, committed_gateway, committed_listener, pool_names,
 };

@@ -15,6 +15,7 @@
 mod accepted;
 mod assessment;
 mod continuity;
+mod excerpt;
 mod losses;
 mod marks;
 mod missing_filters;
@@ -28,6 +29,7 @@ use operator_effects::{Areas, ReplacedEntries, Violation};
 use operator_translate::status::gateway_object;
 
 pub(crate) use self::accepted::Accepted;
+pub(crate) use self::assessment::VersionSet;
 use crate::context::Context;
 use crate::footprint::{Footprint, Footprints};
 use crate::holds::{Hold, Holds};

@@ -97,6 +97,20 @@ impl Stages {
         }
     }
 
+    /// Copies the trials of some objects.
+    pub(crate) fn excerpt(&self, keys: &BTreeSet<ObjectKey>) -> Self {
+        let running = self
+            .running
+            .iter()
+            .filter(|(_, trial)| !trial.objects().is_disjoint(keys));
+        Self {
+            running: running
+                .map(|(tenant, trial)| (tenant.clone(), trial.clone()))
+                .collect(),
+            ..Self::default()
+        }
+    }
+
     /// Takes over the fact of a stage that the last leader has begun.
     pub(crate) fn restore(&mut self, gateway: GatewayKey, stage: Stage) {
         self.last_canaries.insert(gateway.clone(), stage.canary);

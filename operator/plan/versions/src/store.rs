@@ -32,7 +32,7 @@ pub(crate) use self::translating::Scope;
 pub(crate) struct Store {
     model: Model,
     specs: Specs,
-    last_good: LastGood,
+    last_good: Arc<LastGood>,
     /// Whether the translation has followed all changes of the index, except those in `outdated`.
     is_translated: bool,
     /// The objects for the next translation. The index may no longer list them.
@@ -81,12 +81,32 @@ impl Store {
                 translation: Translation::with(settings),
             },
             specs: Specs::default(),
-            last_good: LastGood::default(),
+            last_good: Arc::default(),
             is_translated: false,
             outdated: Dirty::default(),
             rollout: RolloutMode::Direct,
             staged_tenants: BTreeSet::new(),
             assumed_served: BTreeMap::new(),
+        }
+    }
+
+    /// Copies the settings, and the specs of some objects. [`Store::with_model`] adds the objects.
+    pub(crate) fn excerpt(&self, keys: &BTreeSet<ObjectKey>) -> Self {
+        Self {
+            specs: self.specs.excerpt(keys),
+            last_good: Arc::clone(&self.last_good),
+            rollout: self.rollout,
+            staged_tenants: self.staged_tenants.clone(),
+            ..Self::new(self.model.translation.settings().clone())
+        }
+    }
+
+    /// Replaces the objects with translated ones.
+    pub(crate) fn with_model(self, model: Model) -> Self {
+        Self {
+            model,
+            is_translated: true,
+            ..self
         }
     }
 
@@ -233,7 +253,7 @@ impl Store {
             &self.unreadable(committed, unread, is_held),
             &self.model.translation,
         );
-        self.last_good = last_good;
+        self.last_good = Arc::new(last_good);
         self.keep_backends(committed, []);
     }
 
@@ -281,6 +301,6 @@ impl Store {
         self.outdated.merge(translation.abandon_large_changes());
         translation.forget_reported_memory(index);
         translation.keep_backends(index, BTreeMap::new());
-        self.last_good = LastGood::default();
+        self.last_good = Arc::default();
     }
 }

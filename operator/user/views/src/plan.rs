@@ -54,6 +54,7 @@ impl Inspector {
             |scratch: &Model| Exposures::of(&scratch.index, &scratch.translation, &|_| false);
         let exposed_before = exposures(&scratch);
         let mistakes_before = FilterMistakes::find(&scratch.index, &scratch.state());
+        let held = self.notes_about_holds(events.clone())?;
         let changes = scratch.apply(events).gateways;
         let mut after = problems_in(&scratch, &objects);
         problems
@@ -61,7 +62,6 @@ impl Inspector {
             .for_each(|(key, problem)| after.entry(key).or_default().push(problem));
 
         let snapshot = self.inspect(|objects| objects.snapshot.clone())?;
-        let held = self.notes_about_holds(drafts, &drafted)?;
         let (mut states, mut is_partial) = ([State::new(), State::new()], is_partial);
         let mut add = |states: &mut [State; 2], gateway: &GatewayKey, areas| {
             let committed = snapshot

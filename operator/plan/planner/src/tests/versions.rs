@@ -9,6 +9,7 @@ use super::*;
 mod answers;
 mod guest_policies;
 mod records;
+mod rehearsals;
 mod weights;
 
 const STAGED: &str = "{apiVersion: shardway.dev/v1alpha1, kind: Tenant, metadata: {name: default}, spec: {rollout: Staged}}";

@@ -32,6 +32,25 @@ impl Leader {
         unread_has_changed: bool,
     ) -> Update {
         let mut follow_up = follow_up(store.kept(), &events);
+        let (held, shifted) = self.admit(store, committed, events);
+        let translated = self.translate(store, Scope::ChangedUpToLimit);
+        let mut update = self.review(store, committed, Occasion::Events, translated, &shifted);
+        if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
+            follow_up = FollowUp::Reconcile;
+        }
+        update.outcome.held = held;
+        update.outcome.follow_up = follow_up;
+        update
+    }
+
+    /// Gives the store the events that need not wait. Returns the objects of the other events, and
+    /// the served versions that get new weights.
+    pub(super) fn admit(
+        &mut self,
+        store: &mut Store,
+        committed: &RoutingSnapshot,
+        events: Vec<Event>,
+    ) -> (BTreeSet<ObjectKey>, Vec<Switch>) {
         let mut admitted = Vec::with_capacity(events.len());
         let (mut held, mut deleted) = (BTreeSet::new(), BTreeSet::new());
         let mut shifted = Vec::new();
@@ -82,14 +101,7 @@ impl Leader {
             }
         }
         store.apply(admitted);
-        let translated = self.translate(store, Scope::ChangedUpToLimit);
-        let mut update = self.review(store, committed, Occasion::Events, translated, &shifted);
-        if unread_has_changed && (store.kept().keeps_entries() || store.kept().waits_for_unread()) {
-            follow_up = FollowUp::Reconcile;
-        }
-        update.outcome.held = held;
-        update.outcome.follow_up = follow_up;
-        update
+        (held, shifted)
     }
 
     fn note_event(&mut self, context: Context<'_>, key: &ObjectKey, event: &Event) {

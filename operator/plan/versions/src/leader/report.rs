@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 
 use api::condition::Reason;
-use api::rollout::{ROLLOUT_ANNOTATION, can_be_held};
+use api::rollout::ROLLOUT_ANNOTATION;
 use api::{GatewayKey, Kind, ObjectKey};
 use api_admin::rollout::{StageReport, StageState};
-use api_snapshot::RoutingSnapshot;
 use api_snapshot::hold::Pin;
 use operator_objects::version::Version;
 
 use super::Leader;
-use crate::context::Context;
 use crate::holds::Hold;
 use crate::mistakes;
 use crate::rollbacks::seconds_left;
@@ -164,28 +162,6 @@ impl<'a> HoldReport<'a> {
     /// The last pin of a Rollback that the review has ended, and why.
     pub fn ended_pin(self, rollback: &ObjectKey) -> Option<&'a str> {
         self.leader.rollbacks.result(rollback)?.ended_pin.as_deref()
-    }
-
-    /// The reason of the batch or the stage for which a new version of an object would wait.
-    pub fn hold_of_edit(
-        self,
-        committed: &RoutingSnapshot,
-        key: &ObjectKey,
-        new: &Version,
-    ) -> Option<Reason> {
-        let context = Context::new(committed, self.store, self.leader.clock);
-        if !can_be_held(key) || !context.has_history() || self.store.specs().is_omitted(key) {
-            return None;
-        }
-        let hold = self.leader.reason_to_wait(context, key, None, &None, new)?;
-        Some(reason(&hold))
-    }
-
-    /// Whether a new version of a held object changes only weights, which take effect at once.
-    pub fn serves_weights_of(self, key: &ObjectKey, new: &Version) -> bool {
-        self.leader
-            .served_with_weights_of(self.store, key, new)
-            .is_some()
     }
 
     /// Whether a pin from a backup still applies, and this history lacks it.

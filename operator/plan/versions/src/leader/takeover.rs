@@ -31,7 +31,7 @@ impl Leader {
         store.reset_fallbacks(is_held, Vec::new());
         let mut all = store.translate_beside_unread(committed, unread, &is_held);
         store.find_kept_entries(committed, unread, &is_held);
-        let released =
+        let (released, _) =
             self.end_unsafe_versions(store, committed, &mut all, Occasion::Reconciliation);
         if !released.is_empty() {
             store.find_kept_entries(committed, unread, &|key| self.holds.contains(key));

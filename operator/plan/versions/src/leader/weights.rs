@@ -40,7 +40,7 @@ impl Leader {
     }
 
     /// Returns the served version of a held object with other weights, if `new` changes only these.
-    pub(super) fn served_with_weights_of(
+    fn served_with_weights_of(
         &self,
         store: &Store,
         key: &ObjectKey,

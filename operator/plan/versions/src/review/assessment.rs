@@ -111,6 +111,26 @@ fn has_dropped_rule(state: &State) -> bool {
     })
 }
 
+/// The most unchanged routes of one Gateway in the comparison of this many objects.
+pub(super) fn neighbours_max(subjects: usize) -> usize {
+    NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects
+}
+
+/// Whether an encoded rule competes for the requests in some areas.
+pub(super) fn is_near(areas: &Areas, rule: &[u8]) -> bool {
+    reach::has_host(rule, |host| areas.has_host(host))
+        && decode("entry", rule).is_ok_and(|rule| areas.selects(&rule))
+}
+
+/// Decodes the objects of some versions.
+pub(super) fn decoded(specs: &VersionSet) -> Replacements {
+    let objects = specs.iter().map(|(key, spec)| {
+        let object = spec.as_ref().and_then(|bytes| decode_stored(key, bytes));
+        (key.clone(), object)
+    });
+    objects.collect()
+}
+
 impl Comparer<'_> {
     /// Translates the live state, that of most shards, and that of a canary if it is a third one.
     pub(super) fn assess_shards(&self, stages: &Stages, group: &BTreeSet<ObjectKey>) -> Assessment {
@@ -158,15 +178,6 @@ impl Comparer<'_> {
         [reference, mixture]: [&VersionSet; 2],
         alternative: Option<&VersionSet>,
     ) -> Assessment {
-        let decoded = |specs: &VersionSet| {
-            let objects = specs.iter().map(|(key, spec)| {
-                (
-                    key.clone(),
-                    spec.as_ref().and_then(|bytes| decode_stored(key, bytes)),
-                )
-            });
-            objects.collect::<Replacements>()
-        };
         let sides = [reference, mixture].into_iter().chain(alternative);
         let sides: Vec<_> = sides.map(decoded).collect();
         let model = self.context.store.model();
@@ -234,7 +245,7 @@ impl Comparer<'_> {
                 }
             }
         }
-        let routes_max = NEIGHBOURS_MAX + NEIGHBOURS_PER_OBJECT * subjects;
+        let routes_max = neighbours_max(subjects);
         let (mut by_gateway, mut partial, none) =
             (BTreeMap::new(), BTreeSet::new(), Entries::new());
         let gateways: BTreeSet<_> = states.iter().flat_map(State::keys).cloned().collect();
@@ -287,14 +298,10 @@ impl Comparer<'_> {
         if areas.is_empty() {
             return (Entries::new(), true);
         }
-        let is_near = |rule: &[u8]| {
-            reach::has_host(rule, |host| areas.has_host(host))
-                && decode("entry", rule).is_ok_and(|rule| areas.selects(&rule))
-        };
         let mut routes = self
             .context
             .translation
-            .routes_with_rule(gateway, is_near)
+            .routes_with_rule(gateway, |rule| is_near(areas, rule))
             .filter(|route| !copies.contains(&route.object()));
         let mut entries: Entries = routes
             .by_ref()

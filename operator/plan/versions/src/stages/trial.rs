@@ -19,7 +19,7 @@ use crate::holds::{Evidence, Hold, Holds, RouteRequests};
 use crate::store::Switch;
 
 /// The changes of one tenant on their canary shards.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Trial {
     pub(super) objects: BTreeSet<ObjectKey>,
     /// The tried versions of the objects that were edited meanwhile. The canary serves them until
@@ -45,7 +45,7 @@ pub(crate) struct Trial {
 }
 
 /// The part of a trial for one Gateway.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Canary {
     pub(super) stage: Stage,
     /// Of the entries that are tried.

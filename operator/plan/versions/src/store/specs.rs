@@ -95,6 +95,19 @@ impl Specs {
         object
     }
 
+    /// Copies the specs of some objects.
+    pub(super) fn excerpt(&self, keys: &BTreeSet<ObjectKey>) -> Self {
+        let mut copy = Self {
+            level: self.level,
+            ..Self::default()
+        };
+        for key in keys {
+            copy.store(key, self.desired.value(&encode(key)).map(Arc::from));
+        }
+        copy.omitted = &self.omitted & keys;
+        copy
+    }
+
     /// The specs that the next plan commits.
     pub(super) fn desired(&self) -> &SpecSet {
         &self.desired

@@ -2,7 +2,6 @@
 
 use api::Kind;
 use api_admin::version::{Cause, VersionRecord};
-use operator_objects::version::Version;
 
 use super::*;
 use crate::tests::specs::{read, unread};
@@ -180,26 +179,6 @@ fn a_new_member_of_a_batch_has_no_served_version() {
         Cause::BatchIncomplete,
         "no version is served; the newest is 11. BatchIncomplete: ",
     );
-}
-
-#[test]
-fn the_hold_of_an_edit_is_predicted() {
-    let member = shop("v2").replace("team}", "team, annotations: {shardway.dev/batch: a}}");
-    for (settings, edit, expected) in [
-        (&[STAGED][..], shop("v2"), Some(Cause::Staged)),
-        (&[STAGED], shop("v1, weight: 5"), None),
-        (&[], shop("v2"), None),
-        (&[], member, Some(Cause::BatchIncomplete)),
-    ] {
-        let Leader(world, ..) = Leader::new(settings);
-        let Event::Apply(object) = events(&edit).remove(0) else {
-            unreachable!()
-        };
-        let new = Version::of(object.meta().stored.0.as_deref());
-        let records = world.planner.records();
-        let hold = records.hold_of_edit(&world.committed, &shop_key(), &new);
-        assert_eq!(hold, expected, "{edit}");
-    }
 }
 
 #[test]
