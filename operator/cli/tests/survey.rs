@@ -732,3 +732,94 @@ fn passthrough_to_a_missing_service_is_only_a_missing_service() {
         "{text}"
     );
 }
+
+#[test]
+fn a_chart_that_is_derived_from_ingress_nginx_stops_the_survey() {
+    let name = "rke2-ingress-nginx";
+    let mut flux = release("nginx", &json!({}));
+    flux["spec"]["chart"]["spec"]["chart"] = json!(name);
+    for deployer in [
+        json!({"apiVersion": "helm.cattle.io/v1", "kind": "HelmChart", "metadata": {"name": name}, "spec": {"chart": name}}),
+        json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "nginx"}, "spec": {"source": {"chart": name}}}),
+        flux,
+    ] {
+        let folder = Folder::new(&[("edge.yaml", &[deployer]), ("shop.yaml", &shop())]);
+        let output = folder.run("survey repo");
+        assert_eq!((output.code, &*output.stdout), (1, ""), "{}", output.stderr);
+        let cause = "its chart rke2-ingress-nginx can have other defaults";
+        assert!(output.stderr.contains(cause), "{}", output.stderr);
+    }
+}
+
+#[test]
+fn a_kustomization_of_an_ingress_in_any_style_needs_rendering() {
+    let [shop, app] = shop();
+    let quoted = format!(
+        "apiVersion: networking.k8s.io/v1\nkind: \"Ingress\" # public\nmetadata: {}\nspec: {}\n",
+        shop["metadata"], shop["spec"]
+    );
+    let in_list = json!({"apiVersion": "v1", "kind": "List", "items": [shop]});
+    for text in [quoted, shop.to_string(), in_list.to_string()] {
+        let folder = Folder::new(&[("edge.yaml", &[release("nginx", &json!({})), app.clone()])]);
+        folder.write("repo/shop/ingress.yaml", &text);
+        folder.write(
+            "repo/shop/kustomization.yaml",
+            "resources: [ingress.yaml]\nnamespace: other\n",
+        );
+        let output = folder.run("survey repo");
+        assert_eq!((output.code, &*output.stdout), (1, ""), "{text}");
+        assert!(output.stderr.contains("pass --render"), "{}", output.stderr);
+    }
+}
+
+#[test]
+fn only_a_certificate_that_the_load_balancer_can_get_is_a_problem() {
+    for (name, value, is_problem) in [
+        (
+            "service.beta.kubernetes.io/aws-load-balancer-ssl-cert",
+            "arn",
+            true,
+        ),
+        ("lb.example.org/sslCertId", "7", true),
+        (
+            "service.beta.kubernetes.io/aws-load-balancer-ssl-cert",
+            "",
+            false,
+        ),
+        (
+            "service.beta.openshift.io/serving-cert-secret-name",
+            "tls",
+            false,
+        ),
+    ] {
+        let values = json!({"controller": {"service": {"annotations": {name: value}}}});
+        let folder = Folder::new(&[
+            ("edge.yaml", &[release("nginx", &values)]),
+            ("shop.yaml", &shop()),
+        ]);
+        let errors = folder.run("survey repo").stderr;
+        assert_eq!(errors.contains("ends TLS"), is_problem, "{name}: {errors}");
+    }
+}
+
+#[test]
+fn ingresses_of_the_default_class_of_another_controller_are_not_called_adopted() {
+    let [mut classless, app] = shop();
+    classless["spec"]
+        .as_object_mut()
+        .unwrap()
+        .remove("ingressClassName");
+    let class = json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "IngressClass", "spec": {"controller": "traefik.io/ingress-controller"},
+        "metadata": {"name": "traefik", "annotations": {"ingressclass.kubernetes.io/is-default-class": "true"}},
+    });
+    let objects = [release("nginx", &json!({})), class, classless, app];
+    let errors = Folder::new(&[("all.yaml", &objects)])
+        .run("survey repo")
+        .stderr;
+    assert!(
+        errors.contains("get the default class traefik") && errors.contains("left out"),
+        "{errors}"
+    );
+    assert!(!errors.contains("are adopted"), "{errors}");
+}

@@ -107,7 +107,11 @@ impl<'a> Finder<'a> {
                 let prefixed = target.zip(own_name.clone());
                 let prefixed = prefixed.map(|(target, name)| format!("{target}-{name}"));
                 let name = string(&spec["releaseName"]).or(prefixed);
-                let values = self.is_of_flux(spec).then(|| self.of_flux(source));
+                let values = self.is_of_flux(spec).then(|| {
+                    let values = self.of_flux(source)?;
+                    self.charts_of_flux(spec).try_for_each(ensure_original)?;
+                    Ok(values)
+                });
                 values
                     .map(|values| release(name, namespace, values))
                     .into_iter()
@@ -124,7 +128,8 @@ impl<'a> Finder<'a> {
                     let (helm, namespace) = (&own["helm"], &spec["destination"]["namespace"]);
                     let is_known = is_chart(&own["chart"]) || is_upstream(own);
                     let values = if is_known {
-                        self.of_argo(helm)
+                        ensure_original(own.get("chart").unwrap_or(&own["repoURL"]))
+                            .and_then(|()| self.of_argo(helm))
                     } else {
                         Err(IN_REPOSITORY.into())
                     };
@@ -133,7 +138,8 @@ impl<'a> Finder<'a> {
                 .collect()
             }
             ("helm.cattle.io", Some("HelmChart")) if is_chart(&spec["chart"]) => {
-                vec![release(None, namespace, self.of_k3s(object))]
+                let values = ensure_original(&spec["chart"]).and_then(|()| self.of_k3s(object));
+                vec![release(None, namespace, values)]
             }
             // Its chart has other defaults.
             ("helm.cattle.io", _) if own_name.as_deref() == Some("rke2-ingress-nginx") => {
@@ -144,7 +150,8 @@ impl<'a> Finder<'a> {
                 let own = list(&object["helmCharts"]).filter(|chart| is_chart(&chart["name"]));
                 own.map(|chart| {
                     let namespace = string(&chart["namespace"]).or(string(&object["namespace"]));
-                    let values = self.of_kustomize(source, chart);
+                    let values = ensure_original(&chart["name"])
+                        .and_then(|()| self.of_kustomize(source, chart));
                     release(string(&chart["releaseName"]), namespace, values)
                 })
                 .collect()
@@ -167,6 +174,17 @@ impl<'a> Finder<'a> {
                     || !reference.is_null() && has_typical_field(&spec["values"])
             }
         }
+    }
+
+    /// The fields that can name the chart of a HelmRelease.
+    fn charts_of_flux<'s>(&'s self, spec: &'s Value) -> impl Iterator<Item = &'s Value> {
+        let reference = &spec["chartRef"];
+        let source: Option<&'s Value> = self.objects(&reference["kind"], &reference["name"]).next();
+        let of_source = source.map(|source| [&source["spec"]["url"], &source["spec"]["chart"]]);
+        of_source
+            .into_iter()
+            .flatten()
+            .chain([&spec["chart"]["spec"]["chart"]])
     }
 
     /// Source: fluxcd/pkg, `chartutil/values.go`.
@@ -447,6 +465,17 @@ fn has_typical_field(values: &Value) -> bool {
 
 fn is_chart(name: &Value) -> bool {
     name.as_str().is_some_and(|name| name.ends_with(CHART))
+}
+
+/// Fails for a chart that is derived from that of ingress-nginx, such as `rke2-ingress-nginx`.
+fn ensure_original(chart: &Value) -> Result<(), String> {
+    let name = chart.as_str().and_then(|path| path.rsplit('/').next());
+    match name.filter(|name| is_chart(chart) && *name != CHART) {
+        Some(name) => Err(format!(
+            "its chart {name} can have other defaults than {CHART}"
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Whether a source of Argo CD is a repository or an artifact with the name of the chart.

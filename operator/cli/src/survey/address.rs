@@ -161,14 +161,9 @@ fn examine_records(service: &Document, class: &str, decisions: &mut Decisions) {
 fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mut Decisions) {
     let (key, spec) = (service.key(), &service.object["spec"]);
     let annotations = service.object["metadata"]["annotations"].as_object();
-    let mut names = annotations.into_iter().flat_map(Map::keys);
-    let mut ends_tls = names.any(|name| {
-        !is_of_tool(name)
-            && name
-                .rsplit('/')
-                .next()
-                .is_some_and(|name| name.contains("cert"))
-    });
+    let mut all = annotations.into_iter().flatten();
+    let certificate = all.find(|(name, value)| may_give_certificate(name, &plain(value)));
+    let mut ends_tls = false;
     let mut schemes = Vec::new();
     for port in list(&spec["ports"]).filter(|port| port["protocol"] != "UDP") {
         let (number, scheme) = (plain(&port["port"]), controller.scheme_of(port));
@@ -183,9 +178,14 @@ fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mu
             )),
         }
     }
-    if ends_tls {
+    let finding = match certificate {
+        _ if ends_tls => Some("the load balancer ends TLS".to_owned()),
+        Some((name, _)) => Some(format!("{name} suggests that the load balancer ends TLS")),
+        None => None,
+    };
+    if let Some(finding) = finding {
         decisions.problem(format!(
-            "{key}: the load balancer ends TLS, but shards expect TLS with the name of the host on port 443; let it pass TLS on, and give each host a certificate"
+            "{key}: {finding}, but shards expect TLS with the name of the host on port 443; let it pass TLS on, and give each host a certificate"
         ));
     }
     for missing in ["http", "https"]
@@ -197,6 +197,17 @@ fn examine_ports(controller: &Controller<'_>, service: &Document, decisions: &mu
     if spec["type"] == "NodePort" {
         decisions.ask(format!("{key} keeps its node ports, so the new address gets other ones; move the clients to them"));
     }
+}
+
+/// Whether an annotation can give the load balancer a certificate. Each cloud has its own name for
+/// that, so an unknown one counts.
+fn may_give_certificate(name: &str, value: &str) -> bool {
+    let (domain, own) = name.rsplit_once('/').unwrap_or(("", name));
+    let own = own.to_ascii_lowercase();
+    // These issue a Secret for the pods.
+    let is_of_issuer = domain.ends_with("cert-manager.io")
+        || domain.ends_with("openshift.io") && own.starts_with("serving-cert");
+    own.contains("cert") && !is_of_tool(name) && !is_of_issuer && !["", "false"].contains(&value)
 }
 
 /// Whether its load balancer probes the path or the port on which only ingress-nginx answers.

@@ -133,16 +133,17 @@ fn taker_of_classless(
     let is_classless = |own: &Document| is_ingress(own) && Ingress::class_of(&own.object).is_none();
     if let Some(default) = default_class(input).filter(|_| input.documents.iter().any(is_classless))
     {
-        decisions.ask(format!(
-            "the Ingresses without a class are adopted for the default class {default}; if they are older than that class, they have no controller, or another one"
-        ));
         let mut all = owners.iter();
-        return all.find_map(|(position, names)| {
-            names
-                .iter()
-                .any(|(_, name)| *name == default)
-                .then_some(*position)
-        });
+        let owner = all.find(|(_, names)| names.iter().any(|(_, name)| *name == default));
+        let fate = if owner.is_some() {
+            "are adopted for"
+        } else {
+            "get"
+        };
+        decisions.ask(format!(
+            "the Ingresses without a class {fate} the default class {default}; if they are older than that class, they have no controller, or another one"
+        ));
+        return owner.map(|(position, _)| *position);
     }
     let all = controllers.iter().enumerate();
     let mut watching = all.filter(|(_, own)| own.is_on("watch-ingress-without-class"));

@@ -13,7 +13,7 @@ use super::Decisions;
 use crate::cluster::Cluster;
 use crate::foreign::list_policies;
 use crate::input::variables::StandIns;
-use crate::input::{File, Invalid, Repository, Role, load};
+use crate::input::{File, Invalid, Repository, Role, load, parse_settings};
 use crate::nginx::{Controller, Source, add_config_maps, address_limits, releases};
 use crate::objects::{list, plain, text};
 
@@ -288,9 +288,9 @@ fn needs_rendering(file: &File) -> bool {
 /// Whether a file mentions Ingresses or their controller, or can apply other folders.
 fn may_lead_to_ingress(file: &File) -> bool {
     let text = file.text.to_ascii_lowercase();
-    ["ingress", "fluxcd.io/", "kind: application"]
-        .iter()
-        .any(|word| text.contains(word))
+    text.contains("ingress")
+        || text.contains("fluxcd.io/")
+        || words_after("kind", &text).any(|kind| kind.starts_with("application"))
 }
 
 /// Whether an object of Flux or Argo CD applies a folder with settings of its own.
@@ -321,15 +321,37 @@ fn changes_folder(deployer: &Document) -> bool {
 fn may_matter(invalid: &Invalid) -> bool {
     let kind = invalid.problem.object.as_ref().and_then(Kind::of);
     match &invalid.content {
-        Value::String(text) => has_ingress(text) || text.contains("chart: ingress-nginx"),
+        Value::String(text) => {
+            has_ingress(text)
+                || words_after("chart", text).any(|chart| chart.contains("ingress-nginx"))
+        }
         content => {
             matches!(kind, Some(Kind::Ingress | Kind::IngressClass)) || content["kind"] == "Ingress"
         }
     }
 }
 
+/// In a text that cannot be parsed, such as a template, a field `kind` counts at any depth.
 fn has_ingress(text: &str) -> bool {
-    text.lines().any(|line| line.trim_end() == "kind: Ingress")
+    fn is_or_lists_ingress(value: &Value) -> bool {
+        let mut items = list(value).chain(list(&value["items"]));
+        value["kind"] == "Ingress" || items.any(is_or_lists_ingress)
+    }
+    text.contains("Ingress")
+        && match parse_settings(text) {
+            Value::String(_) => words_after("kind", text).any(|kind| kind == "Ingress"),
+            documents => is_or_lists_ingress(&documents),
+        }
+}
+
+/// The first word in the value of each field with this name, in any style of YAML or JSON.
+fn words_after<'a>(name: &'a str, text: &'a str) -> impl Iterator<Item = &'a str> {
+    let is_padding = |letter: char| letter.is_whitespace() || ['"', '\''].contains(&letter);
+    text.split(name).skip(1).filter_map(move |rest| {
+        let value = rest.trim_start_matches(is_padding).strip_prefix(':')?;
+        let is_end = |letter: char| is_padding(letter) || [',', '}'].contains(&letter);
+        value.trim_start_matches(is_padding).split(is_end).next()
+    })
 }
 
 /// Whether an object installs a chart whose values mention an Ingress.
