@@ -16,14 +16,15 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use api::Kind;
 use futures::{StreamExt, stream};
-use operator_write::SEGMENT;
+use kube::client::UpgradeConnectionError;
+use operator_write::{Cause, Refusal, SEGMENT};
 use percent_encoding::utf8_percent_encode;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use self::reach::ClusterIps;
 use self::target::{Change, Destination, Readiness};
 use crate::client::Client;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Unreadable};
 use crate::consent::{Consent, Reach, Yes};
 use crate::query::{Id, Objects, Query};
 use crate::store::{add_ingress_statuses, serves_ingresses};
@@ -152,6 +153,7 @@ impl Switch {
         cluster: &Cluster,
     ) -> anyhow::Result<Vec<Change>> {
         let end = Instant::now() + self.timeout;
+        let mut last_error = String::new();
         loop {
             let mut ingresses = all_ingresses(cluster).await?;
             hosts::ensure_known(&ingresses, &self.hosts)?;
@@ -160,8 +162,21 @@ impl Switch {
             }
             let waiting = match add_statuses(client, &mut ingresses).await {
                 Ok(()) => first_pending(&ingresses),
-                // Helm has just restarted the operator.
-                Err(error) => Some(format!("{error:#}")),
+                Err(error) if lacks_right(&error) => {
+                    return Err(error.context("nothing was changed"));
+                }
+                // Helm can have just restarted the operator.
+                Err(error) => {
+                    let error = format!("{error:#}");
+                    if error != last_error {
+                        report(&line(
+                            "note:",
+                            &format!("waiting for the operator: {error}"),
+                        ));
+                        last_error.clone_from(&error);
+                    }
+                    Some(error)
+                }
             };
             match waiting {
                 None => return self.decide(ingresses, &cluster_ips(cluster).await),
@@ -265,6 +280,21 @@ async fn add_statuses(client: &Client, ingresses: &mut Objects) -> anyhow::Resul
     Box::pin(add_ingress_statuses(client, ingresses)).await
 }
 
+/// Whether the API server refuses this user, so that no later attempt can succeed.
+fn lacks_right(error: &anyhow::Error) -> bool {
+    error.chain().any(|cause| {
+        matches!(cause.downcast_ref(), Some(Unreadable::Forbidden(_)))
+            || matches!(
+                cause.downcast_ref(),
+                Some(kube::Error::UpgradeConnection(
+                    UpgradeConnectionError::ProtocolSwitch(
+                        http::StatusCode::UNAUTHORIZED | http::StatusCode::FORBIDDEN
+                    )
+                ))
+            )
+    })
+}
+
 fn first_pending(ingresses: &Objects) -> Option<String> {
     ingresses
         .iter()
@@ -281,7 +311,7 @@ async fn patch_all<'c>(
     is_dry_run: bool,
 ) -> Vec<&'c Change> {
     let send = async |change: &'c Change| {
-        let patched = patch(cluster, &change.ingress, &change.annotations, is_dry_run).await;
+        let patched = patch(cluster, change, is_dry_run).await;
         if let Err(error) = &patched {
             report(&line("error:", &format!("{}: {error:#}", change.ingress)));
         }
@@ -296,12 +326,8 @@ async fn patch_all<'c>(
         .collect()
 }
 
-async fn patch(
-    cluster: &Cluster,
-    ingress: &Id,
-    annotations: &Value,
-    is_dry_run: bool,
-) -> anyhow::Result<()> {
+async fn patch(cluster: &Cluster, change: &Change, is_dry_run: bool) -> anyhow::Result<()> {
+    let ingress = &change.ingress;
     let [namespace, name] =
         [&ingress.namespace, &ingress.name].map(|part| utf8_percent_encode(part, SEGMENT));
     let dry_run = if is_dry_run { "&dryRun=All" } else { "" };
@@ -309,9 +335,44 @@ async fn patch(
     let url = format!(
         "/apis/networking.k8s.io/v1/namespaces/{namespace}/ingresses/{name}?fieldManager=shardway-switch{dry_run}"
     );
-    let body = json!({"metadata": {"annotations": annotations}});
     let request = http::Request::patch(url)
         .header(http::header::CONTENT_TYPE, "application/merge-patch+json")
-        .body(body.to_string().into_bytes())?;
-    cluster.send(request).await.map(drop)
+        .body(change.patch().to_string().into_bytes())?;
+    match cluster.send(request).await {
+        Err(error)
+            if error
+                .downcast_ref::<Refusal>()
+                .is_some_and(|refusal| refusal.cause == Cause::Conflict) =>
+        {
+            bail!("it has changed since this command read it; run the command again")
+        }
+        answer => answer.map(drop),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::StatusCode;
+
+    use super::*;
+
+    #[test]
+    fn only_a_missing_right_ends_the_wait_for_the_operator() {
+        let forward = |code| {
+            let refusal = UpgradeConnectionError::ProtocolSwitch(code);
+            anyhow::Error::from(kube::Error::UpgradeConnection(refusal))
+        };
+        for (error, expected) in [
+            (
+                Unreadable::Forbidden("pods is forbidden".into()).into(),
+                true,
+            ),
+            (forward(StatusCode::FORBIDDEN), true),
+            (forward(StatusCode::BAD_GATEWAY), false),
+            (anyhow::anyhow!("no operator pod is running"), false),
+        ] {
+            let error = error.context("find the operator");
+            assert_eq!(lacks_right(&error), expected, "{error:#}");
+        }
+    }
 }

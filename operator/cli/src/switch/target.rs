@@ -1,6 +1,8 @@
 //! Whether one Ingress can move, and the annotations that move it. [pure]
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::net::IpAddr;
 
 use api::condition::{Reason, types};
 use api::ingress::{EXTERNAL_DNS_PREFIXES, SWITCHED_ANNOTATION};
@@ -38,7 +40,9 @@ pub(super) enum Destination {
 pub(super) struct Change {
     pub(super) ingress: Id,
     /// As in a merge patch, null removes an annotation.
-    pub(super) annotations: Value,
+    annotations: Value,
+    /// The version of the Ingress that the command has judged.
+    resource_version: Option<String>,
     hosts: Vec<String>,
     /// What external-dns publishes after the patch.
     addresses: String,
@@ -88,9 +92,10 @@ pub(super) fn is_switched(ingress: &Value) -> bool {
 
 pub(super) fn without_target(ingress: &Value) -> Destination {
     let addresses = published_without_target(ingress);
+    let of_shardway = text(&ingress["metadata"]["annotations"][SWITCHED_ANNOTATION]);
     if addresses.is_empty() {
         Destination::Nowhere
-    } else if ingress["metadata"]["annotations"][SWITCHED_ANNOTATION] == addresses {
+    } else if address_set(&of_shardway) == address_set(&addresses) {
         Destination::Shardway
     } else {
         Destination::Elsewhere
@@ -113,10 +118,23 @@ impl Change {
         Self::new(id, ingress, annotations, published_without_target(ingress))
     }
 
+    /// The merge patch. The API server refuses it if the Ingress has changed, because it could
+    /// replace or remove a target that a user has just set.
+    pub(super) fn patch(&self) -> Value {
+        let mut metadata = json!({"annotations": self.annotations});
+        if let Some(version) = &self.resource_version {
+            metadata["resourceVersion"] = json!(version);
+        }
+        json!({"metadata": metadata})
+    }
+
     fn new(id: &Id, ingress: &Value, annotations: Value, addresses: String) -> Self {
         Self {
             ingress: id.clone(),
             annotations,
+            resource_version: ingress["metadata"]["resourceVersion"]
+                .as_str()
+                .map(str::to_owned),
             hosts: published_by(ingress).into_iter().collect(),
             addresses,
         }
@@ -144,6 +162,15 @@ fn published_without_target(ingress: &Value) -> String {
         .filter_map(|entry| entry["ip"].as_str().or(entry["hostname"].as_str()))
         .collect();
     user_target(ingress).map_or_else(|| of_status.join(","), |(_, target)| target)
+}
+
+/// Neither the order of addresses nor their spelling changes a record.
+fn address_set(addresses: &str) -> BTreeSet<String> {
+    let canonical = |address: &str| match address.parse::<IpAddr>() {
+        Ok(ip) => ip.to_string(),
+        Err(_) => address.trim_end_matches('.').to_ascii_lowercase(),
+    };
+    addresses.split(',').map(str::trim).map(canonical).collect()
 }
 
 fn target_names() -> impl Iterator<Item = String> {
@@ -200,6 +227,33 @@ mod tests {
         ingress["metadata"]["generation"] = json!(1);
         ingress["status"]["addresses"] = json!([]);
         assert!(matches!(readiness(&ingress), Readiness::Pending(_)));
+    }
+
+    #[test]
+    fn the_order_and_the_spelling_of_addresses_do_not_matter() {
+        let mut ingress = served(&json!({SWITCHED_ANNOTATION: "192.0.2.2,2001:db8::2"}));
+        for (ips, expected) in [
+            (&["2001:DB8:0::2", "192.0.2.2"][..], Destination::Shardway),
+            (&["192.0.2.2"], Destination::Elsewhere),
+            (&["192.0.2.2", "2001:db8::3"], Destination::Elsewhere),
+        ] {
+            ingress["status"]["loadBalancer"]["ingress"] =
+                ips.iter().map(|ip| json!({"ip": ip})).collect();
+            assert_eq!(without_target(&ingress), expected, "{ips:?}");
+        }
+    }
+
+    #[test]
+    fn a_patch_applies_only_to_the_version_that_was_judged() {
+        let id = Id::new(Kind::Ingress.into(), "shop", "web");
+        let mut ingress = served(&json!({}));
+        ingress["metadata"]["resourceVersion"] = json!("41");
+        for change in [
+            Change::to_shardway(&id, &ingress, "192.0.2.9".into()),
+            Change::back(&id, &ingress),
+        ] {
+            assert_eq!(change.patch()["metadata"]["resourceVersion"], "41");
+        }
     }
 
     #[test]
