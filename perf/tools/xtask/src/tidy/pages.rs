@@ -116,6 +116,39 @@ fn the_list_of_all_tasks_has_each_task_of_the_summary() {
     assert!(summary.is_empty(), "All tasks lacks {summary:#?}");
 }
 
+/// A new installation never needs the term, so only readers who upgrade should meet it.
+#[test]
+fn only_the_upgrade_guide_speaks_of_format_levels() {
+    const UPGRADE_GUIDE: [&str; 3] = [
+        "docs/upgrades.md",
+        "docs/reference/recovery.md",
+        "runbooks/rollback.md",
+    ];
+    const GENERATED: [&str; 5] = ["annotations", "conditions", "crds", "flags", "metrics"];
+    let mut pages = vec![root().join("README.md")];
+    for folder in ["api/examples", "docs", "runbooks"] {
+        pages_below(&root().join(folder), &mut pages);
+    }
+    let guide = UPGRADE_GUIDE.map(|page| root().join(page));
+    let generated = GENERATED.map(|name| root().join(format!("docs/reference/{name}.md")));
+    pages.retain(|page| !guide.contains(page) && !generated.contains(page));
+    let mut found = Vec::new();
+    for page in pages {
+        let text = fs::read_to_string(&page).unwrap().to_lowercase();
+        for (index, line) in text.lines().enumerate() {
+            // A page can quote a message of the programs.
+            let mut prose = line.split(['`', '"']).step_by(2);
+            if prose.any(|part| part.contains("format level")) {
+                found.push(format!("{}:{}", page.display(), index + 1));
+            }
+        }
+    }
+    assert!(
+        found.is_empty(),
+        "move these statements to docs/reference/recovery.md: {found:#?}"
+    );
+}
+
 #[test]
 fn every_relative_link_has_a_target() {
     let mut pages = Vec::from(
