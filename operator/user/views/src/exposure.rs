@@ -116,11 +116,13 @@ impl Exposures {
             let address = AddressChange::between(old, new);
             notes.extend(note(gateway, [old, new], &address, after.has_services));
             let widenings = clients::widenings(old, new);
-            // An annotation or a class can make a load balancer internal.
+            // An annotation or a class can make a load balancer internal, and another address can
+            // be in another network.
             let can_be_published = widenings.is_empty()
                 && (old.changes_pool(new)
                     || old.can_change_pool(new)
                     || old.is_pool_deleted
+                    || old.addresses != new.addresses
                     || old.own_annotations != new.own_annotations
                     || old.gets_other_balancer(new))
                 && address != AddressChange::Stays
