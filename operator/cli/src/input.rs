@@ -11,6 +11,7 @@
 //!   that the user has not allowed.
 //! - The user's files never change. Renderers get a checked copy, and no shell is involved.
 
+mod apis;
 mod application_sets;
 pub(crate) mod assumed;
 mod chart;
@@ -23,9 +24,11 @@ mod loaded;
 mod patterns;
 mod process;
 mod programs;
+pub(crate) mod pruning;
 mod remote;
 pub(crate) mod renamed;
 mod render;
+mod source_ignore;
 mod stage;
 mod templates;
 mod tree;
@@ -44,6 +47,7 @@ use serde_json::Value;
 pub(crate) use self::environments::{Environments, environments};
 pub(crate) use self::loaded::{Invalid, Loaded, Objects, load};
 use self::programs::Programs;
+use self::pruning::Pruning;
 use self::remote::Charts;
 use self::tree::Tree;
 pub(crate) use self::tree::{File, Role, parse_settings};
@@ -95,6 +99,8 @@ pub(crate) struct Input {
     pub(crate) sources: BTreeMap<String, Vec<File>>,
     /// The sources that each root leads to.
     pub(crate) roots: BTreeMap<String, Root>,
+    /// How each source of a deployer is applied.
+    pub(crate) deployments: BTreeMap<String, Applied>,
     /// What may have an effect that the manifests do not show.
     pub(crate) unread: Vec<Unread>,
     /// The objects of Flux and Argo CD whose manifests are among the sources.
@@ -110,7 +116,7 @@ pub(crate) struct Input {
     /// The files that the sources were made from, by their names.
     consumed: BTreeMap<String, PathBuf>,
     /// It keeps the files of `unread`.
-    _tree: Option<Tree>,
+    tree: Option<Tree>,
 }
 
 /// A Kustomization, a chart or a folder of manifests that nothing in the repository applies.
@@ -120,6 +126,15 @@ pub(crate) struct Root {
     pub(crate) sources: BTreeSet<String>,
     /// Whether it applies further folders.
     pub(crate) has_deployers: bool,
+}
+
+/// The way in which a deployer applies a source.
+pub(crate) struct Applied {
+    /// The key of the deployer.
+    pub(crate) deployer: String,
+    pub(crate) pruning: Pruning,
+    /// The variables that Flux looks up in ConfigMaps and Secrets, and whether each has got a value.
+    pub(crate) variables: BTreeMap<String, bool>,
 }
 
 /// A file or a folder that is not translated as it would be applied.
@@ -150,6 +165,8 @@ pub(crate) struct Followed {
     pub(crate) rest: Value,
     /// The spec of the object whose version of a chart was rendered.
     pub(crate) source: Option<Value>,
+    /// The repository of its remote chart, and the archive that was rendered.
+    pub(crate) archive: Option<(String, PathBuf)>,
 }
 
 impl Repository {
@@ -191,8 +208,12 @@ impl Repository {
             let old = (!from.is_empty()).then(|| Tree::in_place(from, self.renders()));
             (old.transpose()?, Tree::in_place(paths, self.renders())?)
         };
-        let (mut programs, mut unused_values) =
-            (Programs::default(), self.rendering.values.clone());
+        let trees = old_tree
+            .iter()
+            .chain([&new_tree])
+            .filter(|_| self.renders());
+        let mut programs = Programs::new(apis::used_in(trees)?);
+        let mut unused_values = self.rendering.values.clone();
         let charts = Rc::new(Charts::new(
             self.rendering.charts.as_deref(),
             &self.rendering.pull_from,
@@ -229,9 +250,9 @@ impl Repository {
         }
         if let Some(old) = &mut old {
             new.match_failures(old)?;
-            old._tree = old_tree;
+            old.tree = old_tree;
         }
-        new._tree = Some(new_tree);
+        new.tree = Some(new_tree);
         new.failures.extend(charts.failures());
         new.missing_charts = charts.missing();
         Ok((old, new))
@@ -241,6 +262,16 @@ impl Repository {
 impl Input {
     pub(crate) fn files(&self) -> impl Iterator<Item = &File> {
         self.sources.values().flatten()
+    }
+
+    /// The texts of the hidden files, such as workflows, that the input leaves out otherwise.
+    pub(crate) fn hidden_texts(&self) -> impl Iterator<Item = String> {
+        self.tree.iter().flat_map(|tree| {
+            let files = tree.hidden_files().unwrap_or_default();
+            files
+                .into_iter()
+                .filter_map(move |file| tree.text(&file).ok())
+        })
     }
 
     /// Whether the sources were made from a file with this name and content.

@@ -2,13 +2,16 @@
 
 mod content;
 mod dependents;
+mod dns;
 mod extensions;
 mod folders;
 mod foreign;
 mod ignored;
+mod leftovers;
 mod other_files;
 mod roots;
 mod running;
+mod scripts;
 mod text;
 mod unjudged;
 mod verdict;

@@ -2,9 +2,11 @@
 
 mod applications;
 mod checks;
+mod deployers;
 mod extensions;
 mod releases;
 mod rendering;
+mod unlisted;
 mod unread;
 mod unrelated;
 mod untrusted;

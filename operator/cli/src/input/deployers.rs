@@ -13,17 +13,18 @@ use super::kustomization::{self, Build};
 use super::patterns;
 use super::programs::Job;
 use super::remote::Chart;
-use super::tree::{Tree, folders_with, is_in, parse_settings};
+use super::source_ignore;
+use super::tree::{Tree, folders_with, is_in, normalized, parse_settings};
 use crate::helm_values::merge;
-use crate::objects::{list, plain, text};
+use crate::objects::{lacks_namespace, list, plain, text};
 
 /// The fields that decide only when and how often something is applied.
 #[rustfmt::skip] // a list
-const SCHEDULING: [&str; 22] = [
+const SCHEDULING: [&str; 23] = [
     "interval", "retryInterval", "timeout", "wait", "dependsOn", "healthChecks", "healthCheckExprs",
     "install", "upgrade", "rollback", "revisionHistoryLimit", "info", "syncPolicy", "maxHistory",
     "driftDetection", "test", "uninstall", "waitStrategy", "force", "persistentClient",
-    "deletionPolicy", "storageNamespace",
+    "deletionPolicy", "storageNamespace", "prune",
 ];
 /// The fields that Flux and Argo CD copy into a Kustomization.
 #[rustfmt::skip] // a list
@@ -39,6 +40,8 @@ pub(super) struct Deployment {
     pub(super) rest: Value,
     /// The spec of the object that has selected the version of a chart.
     pub(super) source: Option<Value>,
+    /// The repository of its remote chart, and the archive that the plan has taken for it.
+    pub(super) archive: Option<(String, PathBuf)>,
     /// A spec with the sources that no part covers, and with their values instead of references.
     pub(super) unrendered: Option<Value>,
     /// The files whose content is in `unrendered`, or in the settings of a part.
@@ -70,6 +73,14 @@ pub(super) enum Content {
     Rendered(Job),
 }
 
+/// How Argo CD reads a folder.
+#[derive(Clone, Copy)]
+enum Tool {
+    Kustomize,
+    Helm,
+    Directory,
+}
+
 /// Whether a deployer can take values or a chart from an object.
 pub(super) fn is_source(document: &Document) -> bool {
     api::Kind::ConfigMap.is(&document.group, &document.kind)
@@ -91,10 +102,25 @@ pub(super) fn deployment(document: &Document, around: Surroundings<'_>) -> Optio
     for field in SCHEDULING {
         take(&mut spec, field);
     }
+    remove_defaults(&mut spec, &document.namespace);
     spec.as_object_mut()?
         .extend(namespace.map(|metadata| ("managedNamespaceMetadata".into(), metadata)));
     let found = read(document, spec.clone(), around);
     Some(found.unwrap_or_else(|| Deployment::unrendered(spec)))
+}
+
+/// Removes the fields of Flux that only repeat their defaults.
+fn remove_defaults(spec: &mut Value, namespace: &str) {
+    if spec["suspend"] == false {
+        take(spec, "suspend");
+    }
+    for place in ["/sourceRef", "/chartRef", "/chart/spec/sourceRef"] {
+        if let Some(reference) = spec.pointer_mut(place)
+            && reference["namespace"] == namespace
+        {
+            take(reference, "namespace");
+        }
+    }
 }
 
 impl Deployment {
@@ -133,7 +159,7 @@ impl<'a> Surroundings<'a> {
 }
 
 fn flux_kustomization(
-    _: &Document,
+    document: &Document,
     mut rest: Value,
     around: Surroundings<'_>,
 ) -> Option<Deployment> {
@@ -146,7 +172,14 @@ fn flux_kustomization(
         .folder(&path)
         .or_else(|| is_artifact.then(|| folder_of_artifact(&path, tree))?)
         .filter(|_| !is_root)?;
-    let mut fields = copied(spec);
+    let mut fields = copied(spec, &folder, tree);
+    let mut variables = take(spec, "postBuild");
+    let sources = variables.get_mut("substituteFrom");
+    for source in sources.and_then(Value::as_array_mut).into_iter().flatten() {
+        if source.is_object() && !lacks_namespace(document) {
+            source["namespace"] = document.namespace.clone().into();
+        }
+    }
     if let namespace @ Value::String(_) = take(spec, "targetNamespace") {
         fields.insert("namespace".into(), namespace);
     }
@@ -157,16 +190,25 @@ fn flux_kustomization(
     if let annotations @ Value::Object(_) = take(&mut metadata, "annotations") {
         fields.insert("commonAnnotations".into(), annotations);
     }
+    let mut resources = flux_resources(&folder, tree)?;
+    if !is_artifact {
+        let source = around.find(&spec["sourceRef"], document);
+        let ignore = source.and_then(|source| source.object["spec"]["ignore"].as_str());
+        resources.retain(|path| {
+            let file = kustomization::file_in(path).unwrap_or_else(|| path.clone());
+            !source_ignore::excludes(&file, ignore.unwrap_or_default(), tree)
+        });
+    }
     let job = Job::Kustomize(Build {
         folder: folder.clone(),
-        resources: flux_resources(&folder, tree)?,
+        resources,
         fields,
     });
     let part = Part {
         folder,
         content: Content::Rendered(job),
         namespace: None,
-        variables: take(spec, "postBuild"),
+        variables,
     };
     Some(Deployment {
         parts: vec![part],
@@ -188,7 +230,7 @@ fn folder_of_artifact(path: &str, tree: &Tree) -> Option<PathBuf> {
     found.next().filter(|_| found.next().is_none())
 }
 
-/// Without a Kustomization, Flux takes each manifest below a folder, and each Kustomization whole.
+/// Without a Kustomization, Flux takes each YAML file below a folder, and each Kustomization whole.
 fn flux_resources(folder: &Path, tree: &Tree) -> Option<Vec<PathBuf>> {
     if kustomization::file_in(folder).is_some() {
         return Some(Vec::new());
@@ -202,9 +244,10 @@ fn flux_resources(folder: &Path, tree: &Tree) -> Option<Vec<PathBuf>> {
         let text = tree.text(file).unwrap_or_default();
         text.contains("apiVersion") && !operator_objects::manifest::parse(&text).is_empty()
     };
-    let loose = files
-        .iter()
-        .filter(|file| !is_in(file, &all) && tree.is_manifest(file) && has_objects(file));
+    let loose = files.iter().filter(|file| {
+        let is_yaml = tree.is_manifest(file) && file.extension().is_some_and(|end| end != "json");
+        !is_in(file, &all) && is_yaml && has_objects(file)
+    });
     Some(
         outermost
             .chain(loose)
@@ -307,7 +350,7 @@ fn argo_content(
             version: text(&take(source, "targetRevision")),
             digest: None,
         };
-        let settings = argo_release(None, source, tree);
+        let settings = argo_release(application, None, source, tree);
         let remote = around.archive(application, settings.as_ref().map(|_| &chart))?;
         let release = Release {
             chart: remote.chart.clone(),
@@ -337,23 +380,92 @@ fn argo_content(
         }
     }
     source["plugin"].is_null().then_some(())?;
-    let content = if folder.join("Chart.yaml").is_file() {
-        Content::Rendered(Job::Helm(argo_release(Some(&folder), source, tree)?))
-    } else if kustomization::file_in(&folder).is_some() {
-        let mut none = Value::Null;
-        let options = source.get_mut("kustomize").unwrap_or(&mut none);
-        Content::Rendered(Job::Kustomize(Build {
-            fields: copied(options),
-            ..Build::of(&folder)
-        }))
-    } else {
-        Content::Files(argo_files(&folder, &take(source, "directory"), tree)?)
+    let content = match argo_tool(source, &folder)? {
+        Tool::Helm => {
+            let release = argo_release(application, Some(&folder), source, tree)?;
+            Content::Rendered(Job::Helm(release))
+        }
+        Tool::Kustomize => {
+            let mut none = Value::Null;
+            let options = source.get_mut("kustomize").unwrap_or(&mut none);
+            Content::Rendered(Job::Kustomize(Build {
+                fields: copied(options, &folder, tree),
+                ..Build::of(&folder)
+            }))
+        }
+        Tool::Directory => Content::Files(argo_files(&folder, &take(source, "directory"), tree)?),
     };
     files.extend(overrides);
     source
         .as_object_mut()?
         .retain(|_, settings| *settings != json!({}));
     Some((folder, content))
+}
+
+/// The settings of a source select its tool. Without any, a Kustomization wins over a chart.
+/// Returns `None` if Argo CD refuses the source.
+///
+/// Source: argoproj/argo-cd, `GetAppSourceType` and `NormalizeSource`.
+fn argo_tool(source: &Value, folder: &Path) -> Option<Tool> {
+    let tools = [
+        (
+            "kustomize",
+            Tool::Kustomize,
+            kustomization::file_in(folder).is_some(),
+        ),
+        ("helm", Tool::Helm, folder.join("Chart.yaml").is_file()),
+        ("directory", Tool::Directory, true),
+    ];
+    let selected: Vec<_> = tools
+        .iter()
+        .filter(|(field, ..)| is_set(&source[field]))
+        .collect();
+    let (_, tool, fits) = match selected[..] {
+        [] => tools.iter().find(|(.., fits)| *fits)?,
+        [only] => only,
+        _ => return None,
+    };
+    fits.then_some(*tool)
+}
+
+/// Whether a value differs from Go's zero value.
+fn is_set(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Bool(is_on) => *is_on,
+        Value::Number(_) => true,
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => fields.values().any(is_set),
+    }
+}
+
+/// Replaces `$NAME` and `${NAME}` as Argo CD does in a parameter. It has only its own variables, so
+/// any other is empty. One that depends on the revision or the installation stays.
+fn with_environment(value: &str, application: &Document) -> String {
+    let (mut result, mut rest) = (String::new(), value);
+    while let Some((before, after)) = rest.split_once('$') {
+        let length = if after.starts_with(|first: char| first == '$' || first.is_ascii_digit()) {
+            1
+        } else {
+            let end = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+            end.unwrap_or(after.len())
+        };
+        let braced = after
+            .strip_prefix('{')
+            .and_then(|inner| inner.split_once('}'));
+        let (name, end) = braced.unwrap_or_else(|| after.split_at(length));
+        rest = end;
+        result += before;
+        result += &match name {
+            "" | "$" => "$".to_owned(),
+            "ARGOCD_APP_NAME" => application.name.clone(),
+            "ARGOCD_APP_NAMESPACE" => text(&application.object["spec"]["destination"]["namespace"]),
+            _ if name.starts_with("ARGOCD_") || name.starts_with("KUBE_") => format!("${{{name}}}"),
+            _ => String::new(),
+        };
+    }
+    result + rest
 }
 
 /// Whether a source is a folder that only a plugin can read, which Argo CD selects by itself.
@@ -386,7 +498,12 @@ fn inline_values(source: &mut Value, files: &mut Vec<PathBuf>, tree: &Tree) {
 }
 
 /// `folder` is that of the chart, if the repository has it.
-fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Option<Release> {
+fn argo_release(
+    application: &Document,
+    folder: Option<&Path>,
+    source: &mut Value,
+    tree: &Tree,
+) -> Option<Release> {
     let mut none = Value::Null;
     let helm = source.get_mut("helm").unwrap_or(&mut none);
     // Their files would change the output unnoticed.
@@ -413,7 +530,7 @@ fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Optio
         } else {
             "set"
         };
-        let value = plain(&parameter["value"]);
+        let value = with_environment(&plain(&parameter["value"]), application);
         let is_list = value.starts_with('{') && value.ends_with('}');
         let value = if is_list {
             value
@@ -443,6 +560,7 @@ fn argo_release(folder: Option<&Path>, source: &mut Value, tree: &Tree) -> Optio
 
 /// Returns `None` if the folder has files but no manifest, so that a plugin must read it.
 fn argo_files(folder: &Path, directory: &Value, tree: &Tree) -> Option<Vec<PathBuf>> {
+    (directory["disableExtensionFilter"] != true).then_some(())?;
     let [include, exclude] = ["include", "exclude"].map(|field| text(&directory[field]));
     let include = patterns::alternatives(if include.is_empty() { "*" } else { &include })?;
     let exclude = patterns::alternatives(&exclude)?;
@@ -457,12 +575,20 @@ fn argo_files(folder: &Path, directory: &Value, tree: &Tree) -> Option<Vec<PathB
     });
     let count = files.len();
     files.retain(|file| tree.is_manifest(file));
-    (count == 0 || !files.is_empty()).then(|| files.into_iter().collect())
+    (count == 0 || !files.is_empty()).then_some(())?;
+    let is_skipped = |text: String| text.contains("+argocd:skip-file-rendering");
+    files.retain(|file| !tree.text(file).is_ok_and(is_skipped));
+    Some(files.into_iter().collect())
 }
 
-fn copied(options: &mut Value) -> Map<String, Value> {
+fn copied(options: &mut Value, folder: &Path, tree: &Tree) -> Map<String, Value> {
     // No request depends on the image of a container.
     take(options, "images");
+    if take(options, "ignoreMissingComponents") == true
+        && let Some(Value::Array(components)) = options.get_mut("components")
+    {
+        components.retain(|name| tree.contains(&normalized(&folder.join(text(name)))));
+    }
     let fields = COPIED.map(|name| (name.to_owned(), take(options, name)));
     fields
         .into_iter()

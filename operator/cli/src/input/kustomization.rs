@@ -40,6 +40,8 @@ const CHART_FIELDS: [&str; 13] = [
     "apiVersion", "kind", "metadata", "name", "repo", "version", "releaseName", "namespace",
     "valuesFile", "valuesInline", "additionalValuesFiles", "includeCRDs", "skipTests",
 ];
+/// The start of the variable that takes the place of a downloaded file.
+pub(super) const DOWNLOAD: &str = "${download_";
 /// The subfolder for files that a Kustomization takes from other folders.
 const BORROWED: &str = ".borrowed";
 
@@ -525,10 +527,11 @@ impl<'a> Inputs<'a> {
                 let scheme = name
                     .split_once(':')
                     .map(|(scheme, _)| scheme.to_ascii_lowercase());
-                ensure!(
-                    !matches!(scheme.as_deref(), Some("http" | "https")),
-                    "the plan does not download {name}"
-                );
+                if matches!(scheme.as_deref(), Some("http" | "https")) {
+                    ensure!(has_key, "the plan does not download {name}");
+                    *text = self.add_download(folder, &text[..start], &name)?;
+                    return Ok(());
+                }
                 let path = normalized(&folder.join(&name));
                 if path.is_file() {
                     let staged = self.add_file(folder, &path)?;
@@ -552,6 +555,26 @@ impl<'a> Inputs<'a> {
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
         Ok(())
+    }
+
+    /// Returns an entry of a generator's `files` that has a variable in place of the content of a
+    /// URL. `key` is empty, or ends with its `=`.
+    fn add_download(&mut self, folder: &Path, key: &str, url: &str) -> anyhow::Result<String> {
+        let key = key
+            .strip_suffix('=')
+            .or(url.rsplit('/').next())
+            .unwrap_or_default();
+        ensure!(
+            key.chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)),
+            "the plan does not download {url}"
+        );
+        let name = format!("./{BORROWED}/{}.txt", self.stage.len());
+        let digest = blake3::hash(url.as_bytes()).to_hex();
+        let content = format!("{DOWNLOAD}{}}}", &digest[..12]);
+        self.stage
+            .add_text(normalized(&folder.join(&name)), content);
+        Ok(format!("{key}={name}"))
     }
 
     /// Returns its path for the Kustomization. As in Flux, it can be in any folder.

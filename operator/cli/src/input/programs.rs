@@ -27,6 +27,8 @@ pub(super) enum Job {
 pub(super) struct Output {
     /// The files that it can read.
     pub(super) inputs: BTreeSet<PathBuf>,
+    /// Whether it may read further files, if it runs elsewhere.
+    pub(super) is_incomplete: bool,
     /// Equal for equal settings and inputs.
     pub(super) digest: blake3::Hash,
     pub(super) omitted: Vec<Lacking>,
@@ -43,10 +45,31 @@ pub(super) struct Lacking {
 
 /// Remembers the outputs, because most jobs are equal on both sides. That also keeps the random
 /// values of an unchanged chart equal. It has one entry for each job of the two sides.
-#[derive(Default)]
-pub(super) struct Programs(HashMap<blake3::Hash, Result<String, String>>);
+pub(super) struct Programs {
+    outputs: HashMap<blake3::Hash, Result<String, String>>,
+    /// The APIs that charts see, besides Helm's own.
+    apis: Vec<String>,
+}
 
 impl Programs {
+    /// `apis` are those of the repository.
+    pub(super) fn new(mut apis: Vec<String>) -> Self {
+        // Many charts leave out their routes if the cluster lacks the API.
+        for kind in Kind::ALL
+            .iter()
+            .filter(|kind| kind.info().group.contains('.'))
+        {
+            for version in kind.info().versions {
+                let api = format!("{}/{version}", kind.info().group);
+                apis.extend([format!("{api}/{}", kind.name()), api]);
+            }
+        }
+        Self {
+            outputs: HashMap::new(),
+            apis,
+        }
+    }
+
     pub(super) fn run(&mut self, job: &Job, tree: &Tree) -> Output {
         let ((stage, releases), settings) = match job {
             Job::Kustomize(build) => {
@@ -68,25 +91,27 @@ impl Programs {
             &stage.inputs,
             tree,
         );
-        let text = self.0.entry(digest).or_insert_with(|| {
+        let text = self.outputs.entry(digest).or_insert_with(|| {
             let folder = tempfile::tempdir()
                 .map_err(|error| format!("create a temporary folder: {error}"))?;
             let scratch = folder
                 .path()
                 .canonicalize()
                 .map_err(|error| error.to_string())?;
-            job.run(&stage, &releases, &scratch, tree).map_err(|error| {
-                let mut message = format!("{error:#}").replace(&*scratch.to_string_lossy(), "");
-                if let Some(root) = &tree.root {
-                    message = message.replace(&format!("{}/", root.display()), "");
-                }
-                operator_objects::abridge(&message, MESSAGE_BYTES_MAX).into_owned()
-            })
+            job.run(&stage, &releases, &self.apis, &scratch, tree)
+                .map_err(|error| {
+                    let mut message = format!("{error:#}").replace(&*scratch.to_string_lossy(), "");
+                    if let Some(root) = &tree.root {
+                        message = message.replace(&format!("{}/", root.display()), "");
+                    }
+                    operator_objects::abridge(&message, MESSAGE_BYTES_MAX).into_owned()
+                })
         });
         let omitted = stage.omitted.into_iter();
         Output {
             text: text.clone(),
             inputs: stage.inputs,
+            is_incomplete: stage.is_incomplete,
             digest,
             omitted: omitted
                 .map(|(folder, parts)| Lacking::of(folder, parts, tree))
@@ -121,6 +146,7 @@ impl Job {
         &self,
         stage: &Stage,
         releases: &BTreeMap<PathBuf, Release>,
+        apis: &[String],
         scratch: &Path,
         tree: &Tree,
     ) -> anyhow::Result<String> {
@@ -130,11 +156,11 @@ impl Job {
             release.stage(tree).write(own.path())?;
             let file = below(scratch, place);
             fs::create_dir_all(file.parent().unwrap_or(scratch))?;
-            fs::write(file, helm(release, own.path())?)?;
+            fs::write(file, helm(release, apis, own.path())?)?;
         }
         match self {
             Self::Kustomize(build) => kustomize(&below(scratch, &build.folder), scratch),
-            Self::Helm(release) => patched(helm(release, scratch)?, &release.patches),
+            Self::Helm(release) => patched(helm(release, apis, scratch)?, &release.patches),
         }
     }
 }
@@ -173,21 +199,12 @@ fn patched(output: String, patches: &[Value]) -> anyhow::Result<String> {
     kustomize(folder.path(), folder.path())
 }
 
-fn helm(release: &Release, scratch: &Path) -> anyhow::Result<String> {
+fn helm(release: &Release, apis: &[String], scratch: &Path) -> anyhow::Result<String> {
     let mut command = Command::new("helm");
     // A schema can refer to any file or URL.
     command.args(["template", "--skip-tests", "--skip-schema-validation"]);
     command.arg(format!("--namespace={}", release.namespace));
-    // Many charts leave out their routes if the cluster lacks the API.
-    for kind in Kind::ALL
-        .iter()
-        .filter(|kind| kind.info().group.contains('.'))
-    {
-        for version in kind.info().versions {
-            let api = format!("{}/{version}", kind.info().group);
-            command.arg(format!("--api-versions={api},{api}/{}", kind.name()));
-        }
-    }
+    command.args(apis.iter().map(|api| format!("--api-versions={api}")));
     // Helm would split the user's path at a comma, or download it.
     let files = release.value_files.iter().map(fs::read);
     let inline = release

@@ -16,8 +16,9 @@ use super::cycles::{Edge, deployed_folders};
 use super::deployers::{Content, Part, Surroundings, deployment, is_source};
 use super::kustomization::{self, Build};
 use super::programs::{Job, Output, Programs};
+use super::pruning::Pruning;
 use super::tree::{File, Role, Tree, folders_with, is_documentation, is_in};
-use super::{Followed, Input, Unread, variables};
+use super::{Applied, Followed, Input, Unread, variables};
 use crate::objects::{lacks_namespace, place};
 
 /// Folders that are rendered for one side. Objects that name each other would never end.
@@ -39,6 +40,10 @@ struct Source {
     unread: Vec<Unread>,
     omitted: Vec<(String, String)>,
     failure: Option<String>,
+    /// Whether it has failed, and may apply further files of the repository.
+    hides_inputs: bool,
+    /// `None` for a root.
+    applied: Option<Applied>,
 }
 
 struct Renderer<'a> {
@@ -106,6 +111,9 @@ pub(super) fn read(
         .filter(|source| source.is_kustomization);
     let built: BTreeSet<PathBuf> = built.map(|source| source.folder.clone()).collect();
 
+    let hides_inputs = trees.iter().flatten().any(|source| source.hides_inputs);
+    let charts = folders_with(&paths, &["Chart.yaml"]);
+
     let (mut input, mut consumed) = (Input::default(), BTreeSet::new());
     for sources in trees {
         if let Some(first) = sources.first() {
@@ -130,6 +138,9 @@ pub(super) fn read(
             consumed.extend(source.consumed);
             consumed.extend(source.settings);
             input.followed.extend(source.followed);
+            input
+                .deployments
+                .extend(source.applied.map(|applied| (source.name.clone(), applied)));
             input.bootstraps.extend(source.bootstraps);
             input.unread.extend(source.unread);
             input.omitted.extend(source.omitted);
@@ -173,10 +184,12 @@ pub(super) fn read(
             || path.parent().and_then(kustomization::file_in).is_some();
         let is_archived =
             tree.name(path).starts_with(".archive") && !is_in(path, &renderer.deployed);
-        // A folder that fails can have the deployer that is missing.
+        // Flux also reads hidden files, and a release that is not rendered can use a chart.
         let is_switched_off = is_managed
             && is_in(path, &built)
-            && input.failures.is_empty()
+            && !hides_inputs
+            && paths.contains(path)
+            && !is_in(path, &charts)
             && tree.is_manifest(path)
             && tree.text(path).is_ok_and(|text| {
                 text.lines().any(|line| line.starts_with("apiVersion:")) && !text.contains("{%")
@@ -298,7 +311,7 @@ impl Renderer<'_> {
     fn expand(&mut self, root: Part) -> anyhow::Result<Vec<Source>> {
         let (origin, root_folder) = (self.tree.name(&root.folder), root.folder.clone());
         let (mut sources, mut seen) = (Vec::<Source>::new(), BTreeSet::new());
-        let mut waiting = vec![(origin.clone(), root)];
+        let mut waiting = vec![(origin.clone(), root, None)];
         let mut rendered = Vec::new();
         let named_objects = |source: &Source| -> Vec<Document> {
             let objects = source.files.iter().flat_map(File::objects);
@@ -310,13 +323,13 @@ impl Renderer<'_> {
         while !waiting.is_empty() {
             // A release can take its values or its chart from any folder of its level.
             let first = sources.len();
-            for (name, part) in std::mem::take(&mut waiting) {
+            for (name, part, applied) in std::mem::take(&mut waiting) {
                 self.count += 1;
                 ensure!(
                     self.count <= SOURCES_MAX,
                     "the input has more than {SOURCES_MAX} folders to render; pass fewer with -f"
                 );
-                let source = self.render(name, part, &sources)?;
+                let source = self.render(name, part, applied, &sources)?;
                 rendered.extend(named_objects(&source));
                 sources.push(source);
             }
@@ -332,12 +345,12 @@ impl Renderer<'_> {
                 source.generate_applications(self.tree);
                 // The object of `flux bootstrap` applies the folder that it is in.
                 let own = (first == 0).then(|| source.folder.clone());
-                for (name, part) in source.follow(own.as_deref(), around) {
+                for (name, part, applied) in source.follow(own.as_deref(), around) {
                     let name = format!("{name} from {origin}");
                     let closes_cycle =
                         part.folder == root_folder && self.cycle_starts.contains(&root_folder);
                     if !closes_cycle && seen.insert(name.clone()) {
-                        waiting.push((name, part));
+                        waiting.push((name, part, Some(applied)));
                     }
                 }
                 rendered.truncate(shared);
@@ -347,12 +360,19 @@ impl Renderer<'_> {
     }
 
     /// `earlier` can have the ConfigMaps with its variables.
-    fn render(&mut self, name: String, part: Part, earlier: &[Source]) -> anyhow::Result<Source> {
+    fn render(
+        &mut self,
+        name: String,
+        part: Part,
+        applied: Option<Applied>,
+        earlier: &[Source],
+    ) -> anyhow::Result<Source> {
         let tree = self.tree;
         let mut source = Source {
             name,
             folder: part.folder,
             is_kustomization: matches!(part.content, Content::Rendered(Job::Kustomize(_))),
+            applied,
             ..Source::default()
         };
         match &part.content {
@@ -364,13 +384,28 @@ impl Renderer<'_> {
                 source.consumed = paths.iter().cloned().collect();
             }
             Content::Rendered(job) => {
-                let output = self.programs.run(job, tree);
+                let mut output = self.programs.run(job, tree);
+                // The variables also go into all that the output lacks.
+                let settings = format!("{}{}", output.digest, part.variables);
+                output.digest = blake3::hash(settings.as_bytes());
+                for lacking in &mut output.omitted {
+                    lacking.settings["postBuild"] = part.variables.clone();
+                }
                 let rendered = earlier
                     .iter()
                     .flat_map(|source| &source.files)
                     .flat_map(File::objects);
                 let values = variables::Values::of(&part.variables, rendered, &self.written);
+                let mut asked = variables::names_in(output.text.as_deref().unwrap_or_default());
+                asked.retain(|name| part.variables["substitute"][name].is_null());
                 source.add_output(job, output, &values, tree);
+                if let Some(applied) = &mut source.applied {
+                    let texts = source.files.iter().map(|file| &file.text);
+                    let open: BTreeSet<_> =
+                        texts.flat_map(|text| variables::names_in(text)).collect();
+                    let has_value = |name: String| (name.clone(), !open.contains(&name));
+                    applied.variables = asked.into_iter().map(has_value).collect();
+                }
             }
         }
         if let Some(namespace) = &part.namespace {
@@ -416,6 +451,7 @@ impl Source {
                     document: set.clone(),
                     rest: generated.rest,
                     source: None,
+                    archive: None,
                 });
             }
         }
@@ -423,7 +459,15 @@ impl Source {
 
     /// Returns the parts that its deployers apply, each with a name, except those that contain
     /// `own`. Any other deployer stays among the objects only with the sources that are not rendered.
-    fn follow(&mut self, own: Option<&Path>, around: Surroundings<'_>) -> Vec<(String, Part)> {
+    fn follow(
+        &mut self,
+        own: Option<&Path>,
+        around: Surroundings<'_>,
+    ) -> Vec<(String, Part, Applied)> {
+        let above = self
+            .applied
+            .as_ref()
+            .map_or(Pruning::Always, |applied| applied.pruning);
         let mut parts = Vec::new();
         for file in &mut self.files {
             file.documents.retain_mut(|document| {
@@ -443,6 +487,7 @@ impl Source {
                         document: document.clone(),
                         rest: found.rest,
                         source: found.source,
+                        archive: found.archive,
                     });
                 }
                 // An Application can have one chart several times.
@@ -456,7 +501,16 @@ impl Source {
                         String::new()
                     };
                     let folder = around.tree.name(&part.folder);
-                    parts.push((format!("{folder}{number} for {}", document.key()), part));
+                    let applied = Applied {
+                        deployer: document.key().to_string(),
+                        pruning: Pruning::of(document, above),
+                        variables: BTreeMap::new(),
+                    };
+                    parts.push((
+                        format!("{folder}{number} for {}", applied.deployer),
+                        part,
+                        applied,
+                    ));
                 }
                 let unrendered = found.unrendered.filter(|_| !is_bootstrap);
                 unrendered
@@ -488,6 +542,7 @@ impl Source {
                     output.digest,
                 ));
                 self.failure = Some(error);
+                self.hides_inputs = output.is_incomplete || self.may_deploy(job, tree);
                 return;
             }
         };
@@ -510,6 +565,25 @@ impl Source {
             format!("{shown} (rendered)"),
             values.substitute(&text),
         ));
+    }
+
+    /// Whether the missing output of a job can have an object that applies a folder of the repository.
+    fn may_deploy(&self, job: &Job, tree: &Tree) -> bool {
+        if let Job::Helm(release) = job {
+            let settings = release.settings(tree).to_string();
+            return release.archive.is_none()
+                || settings.contains("repoURL")
+                || settings.contains("sourceRef");
+        }
+        let around = Surroundings {
+            tree,
+            rendered: None,
+            written: &[],
+        };
+        self.files.iter().flat_map(File::objects).any(|object| {
+            object.kind == "ApplicationSet"
+                || deployment(object, around).is_some_and(|found| !found.parts.is_empty())
+        })
     }
 
     /// The output does not show the effect of values that the release does not use, nor that of

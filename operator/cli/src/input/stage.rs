@@ -1,13 +1,14 @@
 //! The folder in which a renderer runs. It gets checked copies, and never the repository itself.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 use super::tree::Tree;
+use crate::objects::plain;
 
 /// The files of one run. Links can repeat a folder without end.
 const FILES_MAX: usize = 100_000;
@@ -24,6 +25,8 @@ pub(super) struct Stage {
     pub(super) archives: BTreeMap<PathBuf, PathBuf>,
     /// Why the renderer must not run.
     pub(super) refusal: Option<String>,
+    /// Whether the cause of a refusal can hide further inputs. A missing file hides none.
+    pub(super) is_incomplete: bool,
     /// The original for each place.
     copies: BTreeMap<PathBuf, PathBuf>,
     /// The checked settings for each place.
@@ -62,15 +65,23 @@ impl Stage {
         self.settings.insert(place, settings);
     }
 
+    /// Adds a file that is data for the renderer, and never its settings.
+    pub(super) fn add_text(&mut self, place: PathBuf, text: String) {
+        self.settings.insert(place, text.into());
+    }
+
     pub(super) fn len(&self) -> usize {
         self.copies.len() + self.settings.len()
     }
 
     /// Keeps the first error. The caller goes on, so that [`Stage::inputs`] becomes complete.
     pub(super) fn refuse_on<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
-        result
-            .map_err(|error| _ = self.refusal.get_or_insert(format!("{error:#}")))
-            .ok()
+        let refuse = |error: anyhow::Error| {
+            let cause = error.downcast_ref::<io::Error>();
+            self.is_incomplete |= cause.is_none_or(|cause| cause.kind() != io::ErrorKind::NotFound);
+            self.refusal.get_or_insert(format!("{error:#}"));
+        };
+        result.map_err(refuse).ok()
     }
 
     /// Writes plain files: none is a link or is executable.
@@ -88,7 +99,7 @@ impl Stage {
         }
         // Last, so that no unchecked copy takes their place.
         for (place, settings) in &self.settings {
-            write(place, settings.to_string().as_bytes())?;
+            write(place, plain(settings).as_bytes())?;
         }
         Ok(())
     }

@@ -182,13 +182,18 @@ impl Tree {
         Ok(files)
     }
 
-    /// The hidden files that [`Tree::files`] leaves out, as far as a program may apply them.
-    pub(super) fn hidden_manifests(&self) -> anyhow::Result<BTreeSet<PathBuf>> {
+    /// The files that [`Tree::files`] leaves out.
+    pub(super) fn hidden_files(&self) -> anyhow::Result<BTreeSet<PathBuf>> {
         let mut all = BTreeSet::new();
         for path in &self.paths {
             all.extend(self.walk(path, |name| name != ".git")?);
         }
-        let hidden = &all - &self.files()?;
+        Ok(&all - &self.files()?)
+    }
+
+    /// The hidden files, as far as a program may apply them.
+    pub(super) fn hidden_manifests(&self) -> anyhow::Result<BTreeSet<PathBuf>> {
+        let hidden = self.hidden_files()?;
         let charts = folders_with(&hidden, &["Chart.yaml"]);
         let has_objects = |file: &Path| {
             self.is_manifest(file)

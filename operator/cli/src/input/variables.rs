@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use api::Kind;
 use operator_objects::Document;
 use serde_json::Value;
 
-use crate::objects::{list, plain};
+use crate::objects::{lacks_namespace, list, plain};
 
 /// The variables of a Kustomization of Flux.
 #[derive(Default)]
@@ -15,6 +14,8 @@ pub(super) struct Values {
     known: BTreeMap<String, String>,
     /// Whether no other variable is set, so that defaults apply.
     is_complete: bool,
+    /// Whether Flux substitutes at all, and so turns `$$` into `$`.
+    is_active: bool,
 }
 
 /// What takes the place of a variable whose value is not known.
@@ -30,8 +31,10 @@ pub(super) enum Shape {
 pub(crate) struct StandIns(BTreeMap<String, String>);
 
 impl Values {
-    /// Reads `postBuild`. A ConfigMap comes from `rendered`, or else from `written` if it is there
-    /// once. Secrets are not read, because a plan would print their content.
+    /// Reads `postBuild`, whose references have a namespace. Secrets are not read, because a plan
+    /// would print their content.
+    ///
+    /// Source: fluxcd/pkg, `kustomize/kustomize_varsub.go`.
     pub(super) fn of<'a>(
         post_build: &Value,
         rendered: impl Iterator<Item = &'a Document> + Clone,
@@ -39,46 +42,49 @@ impl Values {
     ) -> Self {
         let mut values = Self {
             known: BTreeMap::new(),
-            is_complete: post_build.is_object(),
+            is_complete: true,
+            is_active: post_build["substituteStrategy"] == "Always",
         };
         for source in list(&post_build["substituteFrom"]) {
-            let is_named = |map: &&Document| {
-                source["kind"] == "ConfigMap"
-                    && Kind::ConfigMap.is(&map.group, &map.kind)
-                    && source["name"] == map.name
-                    && map.object["sops"].is_null()
-            };
-            let candidates: Vec<&Document> = written.iter().filter(is_named).collect();
-            let only = candidates
-                .first()
-                .copied()
-                .filter(|_| candidates.len() == 1);
-            match rendered.clone().find(is_named).or(only) {
-                Some(map) => values.add(&map.object["data"]),
-                None => values.is_complete = false,
+            match candidates(source, rendered.clone(), written)[..] {
+                [map] if source["kind"] == "ConfigMap" && map.object["sops"].is_null() => {
+                    values.add(&map.object["data"]);
+                }
+                ref hidden => {
+                    (values.is_complete, values.is_active) = (false, true);
+                    // A later source overrides an earlier one, also with a value that is hidden.
+                    values.known.retain(|name, _| {
+                        hidden.iter().all(|source| {
+                            source.object["data"][name].is_null()
+                                && source.object["stringData"][name].is_null()
+                        })
+                    });
+                }
             }
         }
         values.add(&post_build["substitute"]);
         // Without any variable, Flux does not apply defaults either.
-        values.is_complete &= !values.known.is_empty();
+        values.is_active |= !values.known.is_empty();
         values
     }
 
     fn add(&mut self, values: &Value) {
         let all = values.as_object().into_iter().flatten();
         self.known
-            .extend(all.map(|(name, value)| (name.clone(), plain(value))));
+            .extend(all.map(|(name, value)| (name.clone(), plain(value).replace('\n', ""))));
     }
 
     /// Replaces the variables whose values are known, in the output of Kustomize.
     pub(super) fn substitute(&self, text: &str) -> String {
         let documents = text.split_inclusive("\n---\n").map(|document| {
             // A label or an annotation of the object itself.
-            if document.contains("\n    kustomize.toolkit.fluxcd.io/substitute: disabled\n") {
-                document.to_owned()
-            } else {
-                self.substitute_in(document)
+            let opts_out =
+                document.contains("\n    kustomize.toolkit.fluxcd.io/substitute: disabled\n");
+            if opts_out || !self.is_active {
+                return document.to_owned();
             }
+            let parts = document.split("$$").map(|part| self.substitute_in(part));
+            parts.collect::<Vec<_>>().join("$")
         });
         documents.collect()
     }
@@ -162,16 +168,42 @@ impl StandIns {
     }
 }
 
+/// The objects that a reference can mean: the rendered one in its namespace, or else those of its
+/// name that are written without another namespace.
+fn candidates<'a>(
+    reference: &Value,
+    mut rendered: impl Iterator<Item = &'a Document>,
+    written: &'a [Document],
+) -> Vec<&'a Document> {
+    let is_named = |source: &&Document| {
+        source.group.is_empty()
+            && reference["kind"] == source.kind
+            && reference["name"] == source.name
+            && (reference["namespace"].is_null()
+                || reference["namespace"] == source.namespace
+                || lacks_namespace(source))
+    };
+    match rendered.find(is_named) {
+        Some(source) => vec![source],
+        None => written.iter().filter(is_named).collect(),
+    }
+}
+
 /// The names of the variables in a document.
 pub(crate) fn names(document: &Value) -> BTreeSet<String> {
     match document {
-        Value::String(text) => variables(text)
-            .map(|(_, name, _)| name.to_owned())
-            .collect(),
+        Value::String(text) => names_in(text),
         Value::Array(items) => items.iter().flat_map(names).collect(),
         Value::Object(fields) => fields.values().flat_map(names).collect(),
         Value::Null | Value::Bool(_) | Value::Number(_) => BTreeSet::new(),
     }
+}
+
+/// The names of the variables in a text.
+pub(super) fn names_in(text: &str) -> BTreeSet<String> {
+    variables(text)
+        .map(|(_, name, _)| name.to_owned())
+        .collect()
 }
 
 /// Turns the placeholders of Argo CD's plugins, such as `<path:shop#domain>`, into variables.
@@ -244,7 +276,7 @@ mod tests {
         let result = |settings: &Value| Values::of(settings, [].iter(), &[]).substitute(text);
         assert_eq!(
             result(&settings),
-            "a.b ${C} $${A} ${A/./-} ${request.path} a ${"
+            "a.b ${C} ${A} ${A/./-} ${request.path} a ${"
         );
         settings["substituteFrom"] = json!([{"kind": "Secret", "name": "cluster"}]);
         assert!(result(&settings).starts_with("a.${B:=b} "));

@@ -63,7 +63,10 @@ pub(super) fn installs(settings: &Value) -> bool {
                 && Unused::of(group, &kind) != Some(Unused::Unrelated);
             is_manifest
                 || kind.ends_with("Repository")
-                || SOURCES.iter().any(|name| fields.contains_key(*name))
+                || SOURCES
+                    .iter()
+                    .filter_map(|name| fields.get(*name))
+                    .any(|source| !only_wraps_references(source))
                 || fields.values().any(installs)
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
@@ -121,6 +124,13 @@ pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
     list(value).chain([value]).filter_map(Value::as_str)
 }
 
+/// Whether a field names nothing by itself, as the `sourceRef` of a generated password.
+fn only_wraps_references(value: &Value) -> bool {
+    let fields = value.as_object();
+    fields
+        .is_some_and(|fields| !fields.is_empty() && fields.keys().all(|name| name.ends_with("Ref")))
+}
+
 fn is_routing_field(name: &str, value: &Value) -> bool {
     let is_off = value.is_null() || *value == false || value["enabled"] == false;
     // The address of a database or a cache.
@@ -153,7 +163,7 @@ fn is_variable(name: &str) -> bool {
     !name.contains(|c: char| c.is_lowercase())
 }
 
-fn without_pods(value: &Value) -> Value {
+pub(super) fn without_pods(value: &Value) -> Value {
     match value {
         Value::Array(items) => items.iter().map(without_pods).collect(),
         Value::Object(fields) => {

@@ -6,6 +6,7 @@ use api::{Kind, ObjectKey};
 use operator_objects::version::referent;
 use serde_json::Value;
 
+use super::content::without_pods;
 use super::versions::{Versions, is_same, verb};
 use crate::input::{Input, variables};
 use crate::objects::{is_policy, list, text};
@@ -48,12 +49,13 @@ pub(super) fn used_by_unrendered<'a>(
     omitted: impl Iterator<Item = &'a (String, String)>,
 ) -> Vec<String> {
     let mut changed = BTreeMap::<String, BTreeSet<&ObjectKey>>::new();
-    for (key, versions) in own {
+    for (key, versions) in own.iter().filter(|(_, [old, new])| old != new) {
         let specs = versions.each_ref().map(|all| {
-            let specs = all.iter().map(|object| &object["spec"]);
+            let specs = all.iter().map(|object| spec_for_routes(key, object));
             specs.collect::<Vec<_>>()
         });
-        if !is_same(&specs[0], &specs[1]) {
+        let [old, new] = specs.each_ref().map(|all| all.iter().collect::<Vec<_>>());
+        if !is_same(&old, &new) {
             let names = versions
                 .iter()
                 .flatten()
@@ -85,12 +87,7 @@ pub(super) fn used_by_unrendered<'a>(
             let identity = (&document["kind"], &document["metadata"]["name"]);
             !text(identity.0).ends_with("Policy") && !parameters.contains(&identity)
         });
-        others.map(move |document| {
-            (
-                name.clone(),
-                document.get("spec").unwrap_or(document).to_string(),
-            )
-        })
+        others.map(move |document| (name.clone(), settings_for_routes(document)))
     });
     let mut users = BTreeMap::new();
     for (user, text) in documents.chain(omitted.cloned()) {
@@ -113,6 +110,37 @@ pub(super) fn used_by_unrendered<'a>(
         format!("{key} has changed, and {user} may define routes that depend on it")
     });
     messages.collect()
+}
+
+/// The spec of an object, without the Service of a Gateway. That decides who can connect, which the
+/// plan compares with or without routes.
+fn spec_for_routes(key: &ObjectKey, object: &Value) -> Value {
+    let mut spec = object["spec"].clone();
+    if Kind::of(key) == Some(Kind::Gateway)
+        && let Some(fields) = spec.as_object_mut()
+    {
+        fields.remove("addresses");
+        let infrastructure = fields.remove("infrastructure").unwrap_or_default();
+        fields.insert(
+            "parametersRef".into(),
+            infrastructure["parametersRef"].clone(),
+        );
+    }
+    spec
+}
+
+/// The text in which an unread object can name what its routes use. A chart does not see the name
+/// of its source.
+fn settings_for_routes(object: &Value) -> String {
+    let mut settings = object.get("spec").unwrap_or(object).clone();
+    if object["kind"] == "HelmRelease" {
+        for place in ["/chartRef", "/chart/spec/sourceRef"] {
+            if let Some(source) = settings.pointer_mut(place) {
+                *source = Value::Null;
+            }
+        }
+    }
+    settings.to_string()
 }
 
 /// The namespaces that the versions of a ReferenceGrant permit different references.
@@ -197,6 +225,13 @@ pub(super) fn changed_variables(
         });
         sources.insert(key.to_string(), fields);
     }
+    // A chart can test a value, and leave no trace of it in its output.
+    for (used, input) in used.iter_mut().zip(sides) {
+        let deployers = input.followed.iter().map(|followed| &followed.document);
+        for release in deployers.filter(|deployer| deployer.kind == "HelmRelease") {
+            used.extend(variables::names(&without_pods(&release.object["spec"])));
+        }
+    }
     // The value of a variable that only one state uses is compared with nothing.
     let used = &used[0] & &used[1];
     let mut origins = Versions::new();
@@ -226,6 +261,13 @@ pub(super) fn changed_variables(
     }
     origins
         .retain(|_, [old, new]| !used.is_empty() && old.len() == new.len() && !is_same(old, new));
+    origins.retain(|name, _| {
+        let all = sides.iter().flat_map(|input| input.deployments.values());
+        let own = all.filter(|applied| applied.deployer == *name);
+        // An object that the repository lacks can override a known value.
+        own.flat_map(|applied| &applied.variables)
+            .any(|(variable, has_value)| *has_value || used.contains(variable))
+    });
     messages.extend(
         origins
             .keys()

@@ -245,7 +245,7 @@ impl Extended {
     }
 }
 
-fn targets(policy: &Document) -> Vec<ObjectKey> {
+pub(super) fn targets(policy: &Document) -> Vec<ObjectKey> {
     let spec = &policy.object["spec"];
     let references = list(&spec["targetRefs"]).chain(spec.get("targetRef"));
     references

@@ -61,6 +61,9 @@ pub(super) fn compare(
         .flat_map(project_words)
         .map(str::to_owned)
         .collect();
+    let records = ignore
+        .trusts_content
+        .then(|| super::dns::set_aside([&mut old, &mut new]));
     let renamed = renamed::align(&mut old, &new).into_iter();
     let changes = ignored::changes([&old, &new], &controllers, ignore);
     let ignore = &changes.ignore;
@@ -73,6 +76,7 @@ pub(super) fn compare(
         renamed
             .map(|[from, to]| format!("{from} is renamed to {}, and keeps its content", to.name)),
     );
+    plan.notes.extend(records.into_iter().flatten());
     for (class, [before, after]) in &adopted {
         let controller = if after.is_null() { before } else { after }["controllerName"].as_str();
         plan.notes.push(format!(

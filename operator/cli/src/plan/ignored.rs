@@ -4,7 +4,7 @@
 //! policies. `foreign` decides that for objects, and `other_files` for files. A note lists the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use api::{Kind, ObjectKey};
 use api_admin::plan::NotCompared;
@@ -53,6 +53,8 @@ pub(super) struct Changes {
 struct Findings {
     messages: Vec<String>,
     unrelated: BTreeSet<String>,
+    /// The new and edited manifests that nothing applies.
+    unlisted: BTreeSet<String>,
 }
 
 /// `controllers` has the words in the names of the controllers whose classes the plan has adopted.
@@ -104,7 +106,9 @@ pub(super) fn changes(
     let Findings {
         mut messages,
         unrelated: names,
+        unlisted,
     } = findings;
+    messages.extend(super::leftovers::unprotected(sides));
     messages.extend(followed(sides));
     messages.extend(super::roots::moved(sides));
     let variables = changed_variables(sides, &own, &related);
@@ -120,6 +124,10 @@ pub(super) fn changes(
     notes.extend((!names.is_empty()).then(|| {
         let names = abridged(names.into_iter().collect());
         format!("these changes concern nothing that routing reads, so --ignore-unrelated assumes that they have no effect: {names}")
+    }));
+    notes.extend((!unlisted.is_empty()).then(|| {
+        let names = abridged(unlisted.into_iter().collect());
+        format!("no deployer or script applies these manifests, so --ignore-unrelated assumes that they have no effect: {names}")
     }));
     Changes {
         unknown: messages.into_iter().map(not_known).collect(),
@@ -216,8 +224,15 @@ impl Findings {
                     let settings = old.settings.as_ref().zip(new.settings.as_ref());
                     settings.is_some_and(|(old, new)| differences(old, new).is_empty())
                 });
+            let is_unlisted = |reach: &Reach<'_>| {
+                versions().all(|unread| unread.is_switched_off)
+                    && !reach.may_apply(&last.name)
+                    && !reach.is_scripted(&last.name)
+            };
             if is_out_of_reach || is_for_pods {
                 self.unrelated.insert(last.shown.clone());
+            } else if reach.is_some_and(is_unlisted) {
+                self.unlisted.insert(last.shown.clone());
             } else {
                 self.messages
                     .push(format!("{} has changed; {}", last.shown, last.reason));
@@ -477,11 +492,22 @@ pub(super) fn foreign_documents<'a>(
 /// The manifests show what a new or deleted object of Flux or Argo CD does.
 fn followed(sides: [&Input; 2]) -> Vec<String> {
     let mut all = Versions::new();
+    let mut archives: Versions<'_, &(String, PathBuf)> = Versions::new();
     for (side, input) in sides.iter().enumerate() {
         for followed in &input.followed {
-            all.entry(followed.document.key().to_string()).or_default()[side].push(&followed.rest);
+            let name = followed.document.key().to_string();
+            archives.entry(name.clone()).or_default()[side].extend(&followed.archive);
+            all.entry(name).or_default()[side].push(&followed.rest);
         }
     }
+    // One file serves each repository, so the output cannot show how their charts differ.
+    archives.retain(|_, [old, new]| {
+        new.iter()
+            .any(|chart| !old.contains(chart) && old.iter().any(|(_, archive)| *archive == chart.1))
+    });
+    let moved = archives.keys().map(|name| {
+        format!("{name} takes its chart from another repository, and the plan has one archive for both; pass --pull-from")
+    });
     all.retain(|_, [old, new]| old.len() == new.len() && !is_same(old, new));
     let messages = all.iter().map(|(name, [old, new])| {
         let pairs = old.iter().zip(new);
@@ -490,5 +516,5 @@ fn followed(sides: [&Input; 2]) -> Vec<String> {
         let separator = if paths.is_empty() { "" } else { ": " };
         format!("{name} has changed in a field that the plan does not apply{separator}{paths}")
     });
-    messages.collect()
+    messages.chain(moved).collect()
 }

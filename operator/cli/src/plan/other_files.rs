@@ -10,8 +10,9 @@ use std::path::Path;
 use operator_objects::{Document, Unused};
 
 use super::content::{self, each_field, strings};
-use crate::input::{File, Input};
-use crate::objects::list;
+use super::scripts;
+use crate::input::{File, Input, Unread};
+use crate::objects::{list, text};
 
 /// The files that the deployers of both states can read without the plan following them.
 pub(super) struct Reach<'a> {
@@ -20,8 +21,10 @@ pub(super) struct Reach<'a> {
     settings: BTreeSet<String>,
     /// The starts of the paths that a plugin or another program reads.
     programs: BTreeSet<String>,
-    /// Whether the path of a Kustomization of Flux has a variable.
+    /// Whether a deployer that the plan does not follow can apply any folder.
     has_open_path: bool,
+    /// The texts that can pass manifests to a cluster.
+    scripts: OnceCell<Vec<String>>,
     /// The names and texts of the unrendered files that define routing, or that a plugin reads.
     generators: OnceCell<Vec<(&'a str, String)>>,
 }
@@ -38,16 +41,16 @@ impl<'a> Reach<'a> {
         if !sides.into_iter().all(is_known) {
             return None;
         }
-        let has_open_path = sides.into_iter().flat_map(rendered).any(|document| {
-            let path = document.object["spec"]["path"].as_str();
-            is_deployer(document) && path.is_some_and(|path| path.contains('$'))
-        });
+        let has_open_path = sides
+            .into_iter()
+            .any(|side| rendered(side).any(|object| is_open(object, side)));
         let mut reach = Self {
             sides,
             has_open_path,
             settings: BTreeSet::new(),
             programs: BTreeSet::new(),
             generators: OnceCell::new(),
+            scripts: OnceCell::new(),
         };
         let foreign = sides.into_iter().flat_map(rendered).filter(|document| {
             Unused::of(&document.group, &document.kind) == Some(Unused::Foreign)
@@ -56,12 +59,41 @@ impl<'a> Reach<'a> {
                 && content::installs(&document.object["spec"])
         });
         foreign.for_each(|document| reach.add(document));
+        // A manifest that only such a deployer reads can name any other file.
+        let mut unread = sides.into_iter().flat_map(|side| &side.unread);
+        let leads_further = unread.any(|unread| {
+            (unread.is_switched_off || unread.name.to_lowercase().contains("kustomization"))
+                && is_below(&unread.name, &reach.settings)
+        });
+        reach.has_open_path |= leads_further;
         Some(reach)
     }
 
     /// Whether a deployer that the plan does not follow can apply a manifest.
     pub(super) fn may_apply(&self, name: &str) -> bool {
         self.has_open_path || is_below(name, &self.settings)
+    }
+
+    /// Whether a script, a workflow or a remote resource of the new state can apply a manifest.
+    pub(super) fn is_scripted(&self, name: &str) -> bool {
+        let new = self.sides[1];
+        let texts = self.scripts.get_or_init(|| {
+            let unread = new.unread.iter().filter(|unread| !unread.is_switched_off);
+            let settings = new
+                .files()
+                .filter(|file| file.objects().all(|object| object.name.is_empty()));
+            let texts = unread
+                .filter_map(Unread::text)
+                .chain(settings.map(|file| file.text.clone()))
+                .chain(new.hidden_texts());
+            texts.filter(|text| scripts::can_apply(text)).collect()
+        });
+        let folder = name.rsplit_once('/').map_or(name, |(folder, _)| folder);
+        texts.iter().any(|script| scripts::names(script, name))
+            || new
+                .omitted
+                .iter()
+                .any(|(_, text)| text.contains(&format!("/{folder}")))
     }
 
     /// Whether a file can affect requests. `texts` are its versions.
@@ -93,6 +125,9 @@ impl<'a> Reach<'a> {
         let mut has_plugin = false;
         each_field(spec, &mut |field, _| has_plugin |= field == "plugin");
         each_field(spec, &mut |field, value| {
+            // Such as a ResourceSet with a Kustomization of Flux, also as a template.
+            self.has_open_path |= (!value["sourceRef"].is_null() && !value["path"].is_null())
+                || strings(value).any(|text| text.contains("sourceRef:") && text.contains("path:"));
             // The `path` of a probe or of an Ingress has no source beside it.
             let sources = list(value).chain([value]);
             let paths = sources.filter(|source| !source["repoURL"].is_null());
@@ -167,6 +202,30 @@ pub(super) fn is_deployer(document: &Document) -> bool {
         ("argoproj.io", "Application" | "ApplicationSet")
             | ("kustomize.toolkit.fluxcd.io", "Kustomization")
     )
+}
+
+/// Whether it is a Kustomization of Flux with a path that the plan cannot place in the repository,
+/// although it may be there.
+fn is_open(object: &Document, side: &Input) -> bool {
+    let spec = &object.object["spec"];
+    let source = &spec["sourceRef"];
+    let is_of_repository = || {
+        let mut followed = side
+            .followed
+            .iter()
+            .map(|followed| &followed.document.object["spec"]);
+        source["kind"] == "ExternalArtifact"
+            || followed
+                .any(|other| !source.is_null() && other["sourceRef"]["name"] == source["name"])
+    };
+    let path = text(&spec["path"]);
+    // In a GitRepository, any other path is a folder that does not exist.
+    let is_placed = source["kind"] == "GitRepository" && !path.trim_matches(['.', '/']).is_empty();
+    is_deployer(object)
+        && (path.contains('$')
+            || (!is_placed
+                && !side.bootstraps.contains(&object.key().to_string())
+                && is_of_repository()))
 }
 
 fn is_below(name: &str, starts: &BTreeSet<String>) -> bool {

@@ -49,6 +49,10 @@ fn a_version_can_be_a_range_or_have_a_digest() {
         format!("{user}{}", artifact("semver: '>= 0.1.0 <= 1.0.9'")),
         user_of("OCIRepository", "second") + &user + &artifact("tag: 1.0.0"),
         by_chart.join("---\n"),
+        release(
+            "shop",
+            "chart: {kind: OCIRepository, spec: {url: 'oci://charts.test/shop', ref: {tag: 1.0.0}}}, values: {protected: true}",
+        ),
         release_from("https://charts.test").replace("1.0.0", "1.0.x"),
         argo("Application", application),
         argo(

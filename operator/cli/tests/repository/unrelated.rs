@@ -268,7 +268,7 @@ fn a_problem_whose_cause_is_in_the_manifests_is_certain() {
     }
 }
 
-fn flux(name: &str, spec: &str) -> String {
+pub(super) fn flux(name: &str, spec: &str) -> String {
     let spec = format!("spec: {{path: ./{name}, {spec}}}");
     let name = &name.replace('/', "-");
     object(
@@ -290,10 +290,6 @@ fn a_manifest_that_its_kustomization_leaves_out_can_be_archived() {
     .with(Counterpart::Kustomize) else {
         return;
     };
-    for name in ["shop/route.yaml", "shop/new.yaml", ".deploy/route.yaml"] {
-        let edited = [(name, &*ROUTE.replace("shop.test", "new.test"))];
-        expect(repository.plan_ignoring_unrelated(&edited), 3, &[name]);
-    }
     let changes = [("shop/route.yaml", ""), (".archive/route.yaml", ROUTE)];
     let result = repository.plan_ignoring_unrelated(&changes);
     expect(result, 0, &[NO_EFFECT, ASSUMED, "shop/route.yaml"]);
@@ -372,4 +368,21 @@ fn a_folder_that_loses_its_deployer_is_not_taken_for_unchanged() {
     expect(result, 0, &["loses its route"]);
     let result = repository.plan_ignoring_unrelated(&[("cluster/shop.yaml", "")]);
     expect(result, 3, &["moves from what cluster applies"]);
+}
+
+#[test]
+fn the_source_of_a_password_installs_nothing() {
+    let repository = Repository::protected(&[]);
+    for (source, code) in [
+        ("{generatorRef: {kind: Password, name: a}}", 0),
+        ("{innerRef: {kind: GitRepository, name: a}}", 3),
+        ("{kind: Bucket, name: a}", 3),
+    ] {
+        let copy = other("Copy", "a", &format!("from: [{{sourceRef: {source}}}]"));
+        expect(
+            repository.plan_ignoring_unrelated(&[("a.yaml", &copy)]),
+            code,
+            &[],
+        );
+    }
 }

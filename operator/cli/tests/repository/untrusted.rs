@@ -112,6 +112,10 @@ fn a_kustomization_downloads_nothing_and_starts_no_program() {
         ("patches: [{Path: 'URL/a'}]".to_owned(), 2),
         (
             "configMapGenerator: [{name: a, files: ['a=URL/a']}]".to_owned(),
+            0,
+        ),
+        (
+            "configMapGenerator: [{name: a, envs: ['URL/a']}]".to_owned(),
             2,
         ),
         (

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Content, Deployment, Part, Surroundings, file_at, take};
 use crate::input::chart::Release;
+use crate::input::kustomization::DOWNLOAD;
 use crate::input::programs::Job;
 use crate::input::remote::Chart;
 use crate::input::tree::{Tree, parse_settings};
@@ -31,14 +32,22 @@ pub(super) fn read(
 ) -> Option<Deployment> {
     let referenced = referenced_values(document, &mut spec, around);
     let mut rest = spec.clone();
-    let settings = referenced.zip(patches(&take(&mut rest, "postRenderers")));
+    // The values of earlier versions stay in force, and only the cluster has them.
+    let is_cumulative = document.object["spec"]["upgrade"]["preserveValues"] == true;
+    let settings = referenced
+        .zip(patches(&take(&mut rest, "postRenderers")))
+        .filter(|_| !is_cumulative);
+    let mut archive = None;
     let (chart, source) = if rest["chart"]["spec"]["sourceRef"]["kind"] == "GitRepository" {
         (local_chart(&mut rest, around.tree), None)
     } else {
         let (chart, source) = remote_chart(document, &mut rest, around)
             .filter(|_| settings.is_some())
             .unzip();
-        (around.archive(document, chart.as_ref()), source)
+        let release = around.archive(document, chart.as_ref());
+        let file = release.as_ref().and_then(|release| release.archive.clone());
+        archive = chart.map(|chart| chart.repository).zip(file);
+        (release, source)
     };
     let Some((mut release, (referenced, patches))) = chart.zip(settings) else {
         return Some(Deployment::unrendered(spec));
@@ -60,6 +69,13 @@ pub(super) fn read(
         .extend((!inline.is_null()).then(|| inline.to_string()));
     release.parameters = referenced.parameters;
     release.patches = patches;
+    if let Value::Object(mut metadata) = take(&mut rest, "commonMetadata") {
+        metadata.insert("name".into(), "any".into());
+        let patch = json!({"apiVersion": "v1", "kind": "Any", "metadata": metadata});
+        release
+            .patches
+            .push(json!({"patch": patch.to_string(), "target": {"name": ".*"}}));
+    }
     Some(Deployment {
         parts: vec![Part {
             folder: release.chart.clone(),
@@ -69,6 +85,7 @@ pub(super) fn read(
         }],
         rest,
         source,
+        archive,
         ..Deployment::default()
     })
 }
@@ -86,7 +103,11 @@ fn referenced_values(
         let key = reference["valuesKey"].as_str().unwrap_or("values.yaml");
         let source = around.find(reference, release);
         // A plan would print the content of a Secret.
-        let map = source.filter(|map| map.kind == "ConfigMap" && map.object["sops"].is_null());
+        let map = source.filter(|map| {
+            map.kind == "ConfigMap"
+                && map.object["sops"].is_null()
+                && !text(&map.object["data"][key]).starts_with(DOWNLOAD)
+        });
         let content = map.and_then(|map| map.object["data"][key].as_str());
         match (content, reference["targetPath"].as_str()) {
             (Some(content), None) => {
@@ -152,8 +173,10 @@ fn local_chart(spec: &mut Value, tree: &Tree) -> Option<Release> {
     let chart = spec.pointer_mut("/chart/spec")?;
     let folder = tree.folder(take(chart, "chart").as_str()?)?;
     folder.join("Chart.yaml").is_file().then_some(())?;
+    let is_optional = take(chart, "ignoreMissingValuesFiles") == true;
     let value_files: Vec<PathBuf> = list(&take(chart, "valuesFiles"))
         .map(|file| file_at(tree, file.as_str()?))
+        .filter(|file| file.is_some() || !is_optional)
         .collect::<Option<_>>()?;
     Some(Release {
         chart: folder,
@@ -170,6 +193,9 @@ fn remote_chart(
     around: Surroundings<'_>,
 ) -> Option<(Chart, Value)> {
     let (own, reference) = (take(spec, "chart"), take(spec, "chartRef"));
+    if own["kind"] == "OCIRepository" {
+        return Some((artifact(&own["spec"])?, own["spec"].clone()));
+    }
     let reference = if reference.is_null() {
         &own["spec"]["sourceRef"]
     } else {
@@ -183,7 +209,6 @@ fn remote_chart(
         "HelmChart" => listed_chart(settings, around.find(&settings["sourceRef"], source)?)?,
         _ => return None,
     };
-    spec["repository"] = chart.repository.clone().into();
     Some((chart, settings.clone()))
 }
 

@@ -1,0 +1,80 @@
+//! Whether a script or a workflow of the repository can apply a manifest. [pure]
+
+use std::path::Path;
+
+/// Whether a text can pass manifests to a cluster.
+pub(super) fn can_apply(text: &str) -> bool {
+    [
+        "kubectl",
+        "kustomize ",
+        "kubernetes_manifest",
+        "kubernetes.core",
+        "kapp ",
+        "oc apply",
+    ]
+    .iter()
+    .any(|program| text.contains(program))
+}
+
+/// Whether a script has a path that can mean a file, or a folder with it. Variables and wildcards
+/// match any name, but a path needs one name that is written out.
+pub(super) fn names(script: &str, file: &str) -> bool {
+    let is_separator = |c: char| c.is_whitespace() || "\"'`=,;()<>[]|&?".contains(c);
+    let places: Vec<Vec<&str>> = Path::new(file)
+        .ancestors()
+        .map(|place| place.iter().filter_map(|name| name.to_str()).collect())
+        .collect();
+    let mut lines = script
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'));
+    lines.any(|line| {
+        // Any other command reads the Kustomization of a folder, and that leaves the file out.
+        let is_recursive = [" -R", "--recursive", "find ", "**"]
+            .iter()
+            .any(|sign| line.contains(sign));
+        let depth = if is_recursive { places.len() } else { 2 };
+        let is_command = can_apply(line);
+        let mut paths = line
+            .split(is_separator)
+            .filter(|word| is_command || word.contains(['/', '.']));
+        paths.any(|path| places.iter().take(depth).any(|place| can_mean(path, place)))
+    })
+}
+
+/// Compares the ends, because a script can start in any folder.
+fn can_mean(path: &str, place: &[&str]) -> bool {
+    let names = path
+        .rsplit('/')
+        .filter(|name| !["", ".", ".."].contains(name));
+    let mut has_written_name = false;
+    for (name, actual) in names.zip(place.iter().rev()) {
+        if name == *actual {
+            has_written_name = true;
+        } else if !name.contains(['$', '{', '}', '*']) {
+            return false;
+        }
+    }
+    has_written_name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_can_have_variables_and_start_anywhere() {
+        for (script, expected) in [
+            ("kubectl apply -f route.yaml", true),
+            ("kubectl apply -k shop", true),
+            ("file=\"${ROOT}/apps/shop/route.yaml\"", true),
+            ("kubectl apply -f {{.ROOT}}/apps/{{.APP}}/*.yaml", true),
+            ("kubectl apply -R -f ./apps", true),
+            ("kubectl apply -k ./apps", false),
+            ("kubectl apply -f apps/blog/route.yaml", false),
+            ("kubectl apply -f \"$file\"", false),
+            ("echo shop", false),
+        ] {
+            assert_eq!(names(script, "apps/shop/route.yaml"), expected, "{script}");
+        }
+    }
+}
