@@ -2,11 +2,22 @@
 
 use std::path::Path;
 
+/// The words after which a plain name is a path.
+const BEFORE_PATH: [&str; 8] = [
+    "-f",
+    "-Rf",
+    "-k",
+    "--filename",
+    "--kustomize",
+    "build",
+    "cd",
+    "find",
+];
+
 /// Whether a text can pass manifests to a cluster.
 pub(super) fn can_apply(text: &str) -> bool {
     [
         "kubectl",
-        "kustomize ",
         "kubernetes_manifest",
         "kubernetes.core",
         "kapp ",
@@ -33,10 +44,11 @@ pub(super) fn names(script: &str, file: &str) -> bool {
             .iter()
             .any(|sign| line.contains(sign));
         let depth = if is_recursive { places.len() } else { 2 };
-        let is_command = can_apply(line);
-        let mut paths = line
-            .split(is_separator)
-            .filter(|word| is_command || word.contains(['/', '.']));
+        let words = line.split(is_separator).filter(|word| !word.is_empty());
+        let pairs = std::iter::once("").chain(words.clone()).zip(words);
+        let mut paths = pairs
+            .filter(|(before, word)| BEFORE_PATH.contains(before) || word.contains(['/', '.']))
+            .map(|(_, word)| word);
         paths.any(|path| places.iter().take(depth).any(|place| can_mean(path, place)))
     })
 }
@@ -72,7 +84,7 @@ mod tests {
             ("kubectl apply -k ./apps", false),
             ("kubectl apply -f apps/blog/route.yaml", false),
             ("kubectl apply -f \"$file\"", false),
-            ("echo shop", false),
+            ("kubectl get pods -l shop=a", false),
         ] {
             assert_eq!(names(script, "apps/shop/route.yaml"), expected, "{script}");
         }
