@@ -87,6 +87,10 @@ pub struct RouteRule {
     pub matches: Vec<String>,
     /// Its own filters, timeouts and retries, and those of its backends.
     pub steps: Vec<String>,
+    /// These steps with the units that users write, if they differ.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub step_texts: Option<Vec<String>>,
     /// Its backendRefs in their order, also those that do not resolve.
     pub backends: Vec<RouteBackend>,
     /// Whether its backends differ in their own filters.
@@ -114,6 +118,10 @@ pub struct EffectiveField {
     pub field: String,
     /// A summary; empty if the policy is outside the reader's namespaces.
     pub value: String,
+    /// The summary with the units that users write, if it differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub text: Option<String>,
     /// The policy or the Ingress. Outside the reader's namespaces, its namespace and name are empty.
     pub source: ObjectRef,
     /// For an Ingress: the annotations that set it.

@@ -52,6 +52,7 @@ mod spec_set;
 pub mod stage;
 mod state;
 pub mod tenancy;
+pub mod units;
 pub mod usage;
 pub mod view;
 

@@ -433,9 +433,12 @@ impl<B> PolicyEntry<B> {
         make_backend: &mut MakeBackend<'_, B>,
     ) -> Result<Self, InvalidValue> {
         let fields = spec.fields.into_iter().map(|field| {
+            let (summary, written_summary) =
+                api_snapshot::units::Units::both(|units| units.display(&field));
             Ok(Arc::new(Field {
                 name: field.name(),
-                summary: field.to_string(),
+                summary,
+                written_summary,
                 policy: key.0.clone(),
                 strategy: spec.merging.strategy(&field),
                 level: spec.target.level(),

@@ -15,6 +15,7 @@ use super::{
     PolicyAuthorizer, PolicyTimeouts, Processor, RateLimit, Retry,
 };
 use crate::policy_facts::PolicyDataKey;
+use crate::units::Units;
 
 /// One field of a policy.
 ///
@@ -294,9 +295,10 @@ impl PolicyField {
     }
 }
 
-/// One line, for `shardway explain`.
+/// One line, for `shardway explain`. With `{:#}`, it has [`Units::Written`].
 impl fmt::Display for PolicyField {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let units = Units::of(f);
         match self {
             Self::ClientAddresses(ClientAddresses { allow, deny }) if allow.is_empty() => {
                 write!(f, "denies {}", list(deny))
@@ -329,11 +331,13 @@ impl fmt::Display for PolicyField {
             }
             Self::ExtAuth(authorizer) => match authorizer.filter.target.key() {
                 Some(backend) => match &authorizer.options.cache {
-                    Some(cache) => write!(
-                        f,
-                        "asks {backend}; reuses a decision for {} s",
-                        cache.ttl_secs
-                    ),
+                    Some(cache) => {
+                        let ttl = match units {
+                            Units::Base => format!("{} s", cache.ttl_secs),
+                            Units::Written => units.duration(u64::from(cache.ttl_secs) * 1000),
+                        };
+                        write!(f, "asks {backend}; reuses a decision for {ttl}")
+                    }
                     None => write!(f, "asks {backend}"),
                 },
                 None => f.write_str("invalid reference to an authorizer"),
@@ -345,9 +349,9 @@ impl fmt::Display for PolicyField {
                     ("idle", *idle_ms),
                 ];
                 let set = all.iter();
-                f.write_str(&list(
-                    set.filter_map(|(name, ms)| Some(format!("{name} {} ms", (*ms)?))),
-                ))
+                f.write_str(&list(set.filter_map(|(name, ms)| {
+                    Some(format!("{name} {}", units.duration((*ms)?)))
+                })))
             }
             Self::Retry(retry) => {
                 write!(
@@ -368,9 +372,13 @@ impl fmt::Display for PolicyField {
                 f.write_str(&list(headers.iter().map(|header| &header.name)))
             }
             Self::RemovedHeaders(names) => f.write_str(&list(names)),
-            Self::Processors(processors) => f.write_str(&list(processors)),
-            Self::BodyLimit(bytes) => write!(f, "at most {bytes} bytes"),
-            Self::RateLimits(limits) => f.write_str(&list(limits)),
+            Self::Processors(processors) => f.write_str(&list(
+                processors.iter().map(|processor| units.display(processor)),
+            )),
+            Self::BodyLimit(bytes) => write!(f, "at most {}", units.size(*bytes)),
+            Self::RateLimits(limits) => {
+                f.write_str(&list(limits.iter().map(|limit| units.display(limit))))
+            }
             Self::Compression(compression) => f.write_str(&list(
                 compression.codings.iter().map(|coding| coding.name()),
             )),
@@ -384,12 +392,21 @@ impl fmt::Display for PolicyField {
 
 impl fmt::Display for RateLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = self.interval_ms as f64 / 1000.0;
-        write!(f, "{} ({} in {seconds} s", self.name, self.count)?;
+        let units = Units::of(f);
+        let (preposition, client) = match units {
+            Units::Base => (" by ", "address"),
+            Units::Written => (" per ", "client IP"),
+        };
+        write!(
+            f,
+            "{} ({}",
+            self.name,
+            units.rate(self.count, self.interval_ms)
+        )?;
         for (position, key) in self.by.iter().enumerate() {
-            f.write_str(if position == 0 { " by " } else { " and " })?;
+            f.write_str(if position == 0 { preposition } else { " and " })?;
             match key {
-                LimitKey::ClientIp => f.write_str("address"),
+                LimitKey::ClientIp => f.write_str(client),
                 LimitKey::Header(name) => write!(f, "header {name}"),
                 LimitKey::Claim(name) => write!(f, "claim {name}"),
                 LimitKey::User => f.write_str("user"),

@@ -6,6 +6,7 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::{BackendTarget, NameValue};
+use crate::units::Units;
 
 /// A service that inspects each request with Envoy's protocol ext_proc. It can refuse the request, or change headers.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode, Serialize)]
@@ -97,9 +98,14 @@ impl fmt::Display for Processor {
             Some(backend) => write!(f, "{} ({backend}", self.name)?,
             None => write!(f, "{} (invalid reference", self.name)?,
         }
+        let units = Units::of(f);
         match self.body {
-            Some(ProcessedBody::Whole(bytes)) => write!(f, "; a body of at most {bytes} bytes")?,
-            Some(ProcessedBody::Prefix(bytes)) => write!(f, "; the first {bytes} bytes of a body")?,
+            Some(ProcessedBody::Whole(bytes)) => {
+                write!(f, "; a body of at most {}", units.size(bytes))?;
+            }
+            Some(ProcessedBody::Prefix(bytes)) => {
+                write!(f, "; the first {} of a body", units.size(bytes))?;
+            }
             None => {}
         }
         if self.gets_response_headers {

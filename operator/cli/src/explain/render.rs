@@ -1,5 +1,6 @@
 //! An answer as text: one line for each step, and the result last.
 
+use api_snapshot::units::Units;
 use operator_explain::fields::Field;
 use operator_explain::{Answer, Backend, Outcome, Rule, Share};
 
@@ -89,7 +90,7 @@ fn line(label: &str, text: &str) -> String {
 }
 
 fn fields(label: &str, fields: &[Field]) -> String {
-    let text = |of: &Field| format!("{} from {}: {}", of.name, of.source(), of.value);
+    let text = |of: &Field| format!("{} from {}: {}", of.name, of.source(), of.written());
     fields.iter().map(|of| line(label, &text(of))).collect()
 }
 
@@ -106,7 +107,7 @@ fn rule(rule: &Rule, policies: &[Field]) -> String {
     out.extend(
         rule.steps
             .iter()
-            .map(|step| line(step.type_, &step.description)),
+            .map(|step| line(step.type_, step.described(Units::Written))),
     );
     for backend in &rule.backends {
         out += &line("backend", &backend_text(backend));
@@ -115,7 +116,7 @@ fn rule(rule: &Rule, policies: &[Field]) -> String {
             backend
                 .steps
                 .iter()
-                .map(|step| line(&format!("  {}", step.type_), &step.description)),
+                .map(|step| line(&format!("  {}", step.type_), step.described(Units::Written))),
         );
     }
     out

@@ -45,7 +45,7 @@ fn each_field_is_shown_with_the_policy_that_wins() {
             &[
                 limit,
                 "policy compression from TrafficPolicy shardway-system/tenant: gzip",
-                "policy rateLimits from TrafficPolicy default/route: all (5 in 1 s)",
+                "policy rateLimits from TrafficPolicy default/route: all (5/s)",
                 "policy headers from ClientPolicy default/clients: adds X-Real-IP and X-Request-ID",
                 "assumes the rate limit all is not used up",
                 "!the rate limit trial",
@@ -80,8 +80,8 @@ fn each_field_is_shown_with_the_policy_that_wins() {
 fn the_timeouts_and_retries_of_a_rule_lose_only_to_overrides() {
     let fields = "timeouts: {request: 2s, idle: 1s}, retry: {attempts: 2, codes: [503]}";
     let of_policy = [
-        "timeout request 2000 ms",
-        "timeout idle 1000 ms",
+        "timeout request 2 s",
+        "timeout idle 1 s",
         "retry at most 2 times, also after status 503",
     ];
     Operator::start(&[policy("TrafficPolicy times", "Gateway/web", fields)]).assert(&[
@@ -89,8 +89,8 @@ fn the_timeouts_and_retries_of_a_rule_lose_only_to_overrides() {
         (
             "explain shop.test/own",
             &[
-                "timeout request 9000 ms",
-                "policy timeouts from TrafficPolicy default/times: idle 1000 ms",
+                "timeout request 9 s",
+                "policy timeouts from TrafficPolicy default/times: idle 1 s",
                 "retry at most 4 times",
                 "!policy retry",
             ],
@@ -310,21 +310,21 @@ fn a_backend_is_shown_with_its_policy() {
             "explain shop.test",
             &[
                 &line("connectTimeout", "500 ms"),
-                &line("idleTimeout", "2000 ms"),
-                &line("slowStart", "3000 ms"),
+                &line("idleTimeout", "2 s"),
+                &line("slowStart", "3 s"),
                 &line("loadBalancing", "hash of the header x-user"),
                 &line("limits.connections", "7 for each endpoint and shard"),
                 &line(
                     "limits.requests",
-                    "5 for each endpoint and shard; 2 more wait up to 10000 ms",
+                    "5 for each endpoint and shard; 2 more wait up to 10 s",
                 ),
                 &line(
                     "ejection",
-                    "failures 2; for 5000 to 60000 ms; at most 50% of the endpoints",
+                    "failures 2; for 5 s to 1 min; at most 50% of the endpoints",
                 ),
                 &line(
                     "healthCheck",
-                    "GET /ready every 5000 ms; timeout 1000 ms; failures 3",
+                    "GET /ready every 5 s; timeout 1 s; failures 3",
                 ),
                 "tls server name app.test; the certificate is not verified",
             ],

@@ -9,8 +9,7 @@ const LISTENER_SET: &str = "---
 {apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: blog}, spec: {parentRefs: [{kind: ListenerSet, name: more}], rules: [{backendRefs: [{name: app, port: 80}]}]}}
 ";
 
-const CONNECT_TIMEOUT: &str =
-    "connectTimeout backend default/app:80 BackendPolicy default/app 1000 ms";
+const CONNECT_TIMEOUT: &str = "connectTimeout backend default/app:80 BackendPolicy default/app 1 s";
 
 fn with_each_level() -> Operator {
     Operator::start(&[

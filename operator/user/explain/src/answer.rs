@@ -3,6 +3,7 @@
 use api::{ObjectKey, Revision, RouteKey};
 use api_admin::ObjectRef;
 use api_admin::version::VersionRecord;
+use api_snapshot::units::Units;
 use serde::Serialize;
 use shard_proxy_table::message::Cause;
 use ts_rs::TS;
@@ -97,6 +98,10 @@ pub struct Step {
     pub type_: &'static str,
     /// What it does.
     pub description: String,
+    /// The description with the units that users write, if it differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub text: Option<String>,
 }
 
 /// A backend of a rule.
@@ -235,7 +240,29 @@ impl Rule {
 
 impl Step {
     pub(crate) fn new(type_: &'static str, description: String) -> Self {
-        Self { type_, description }
+        Self {
+            type_,
+            description,
+            text: None,
+        }
+    }
+
+    /// A step whose description has a duration or a size.
+    pub(crate) fn with_units(type_: &'static str, describe: impl Fn(Units) -> String) -> Self {
+        let (description, text) = Units::both(describe);
+        Self {
+            type_,
+            description,
+            text,
+        }
+    }
+
+    /// The description in these units.
+    pub fn described(&self, units: Units) -> &str {
+        match (units, &self.text) {
+            (Units::Written, Some(text)) => text,
+            (Units::Written, None) | (Units::Base, _) => &self.description,
+        }
     }
 }
 

@@ -4,6 +4,7 @@ mod backend;
 
 use api::ObjectKey;
 use api_snapshot::config::{AddressRange, ClientField, ClientIp, EarlyHints};
+use api_snapshot::units::Units;
 use serde::{Serialize, Serializer};
 use shard_proxy_table::step::Step;
 use shard_proxy_table::{Listener, Policies, Rule};
@@ -19,6 +20,10 @@ pub struct Field {
     pub name: &'static str,
     /// A summary; empty if the reader may not see the policy.
     pub value: String,
+    /// The summary with the units that users write, if it differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub text: Option<String>,
     /// `KIND NAMESPACE/NAME`; only the kind if the reader may not see the policy.
     #[serde(serialize_with = "as_text")]
     #[ts(as = "String")]
@@ -30,6 +35,11 @@ pub struct Field {
 }
 
 impl Field {
+    /// The summary for a person.
+    pub fn written(&self) -> &str {
+        self.text.as_ref().unwrap_or(&self.value)
+    }
+
     /// What sets such a field for an Ingress.
     pub fn annotations(&self) -> &'static str {
         match self.name {
@@ -62,11 +72,15 @@ impl Field {
 /// The fields of ClientPolicies for a listener.
 pub fn of_clients(listener: &Listener) -> Vec<Field> {
     let settings = listener.spec.client_settings.iter();
-    let fields = settings.map(|setting| Field {
-        name: setting.field.name(),
-        value: value(&setting.field),
-        from: setting.policy.clone(),
-        overrides: None,
+    let fields = settings.map(|setting| {
+        let (value, text) = Units::both(|units| value(&setting.field, units));
+        Field {
+            name: setting.field.name(),
+            value,
+            text,
+            from: setting.policy.clone(),
+            overrides: None,
+        }
     });
     fields.collect()
 }
@@ -82,26 +96,30 @@ pub fn of_requests<B>(policies: &Policies<B>, rule: Option<&Rule<B>>) -> Vec<Fie
         (field.name, first_step)
     });
     let fields = fields.into_iter().filter_map(|field| {
-        let mut value = field.summary.clone();
+        let (mut value, mut text) = (field.summary.clone(), field.written_summary.clone());
+        let mut suffix = String::new();
         match (field.name, rule) {
             ("timeouts", Some(rule)) => {
                 let (timeouts, idle_ms) = policies.timeouts(rule.timeouts());
                 if std::ptr::eq(timeouts, rule.timeouts()) {
-                    value = format!("idle {} ms", idle_ms?);
+                    let idle_ms = idle_ms?;
+                    (value, text) =
+                        Units::both(|units| format!("idle {}", units.duration(idle_ms)));
                 }
             }
             _ if field.needs_only_one && field.is_subject_to_satisfy() => {
-                value += " (satisfy: Any)";
+                suffix += " (satisfy: Any)";
             }
             ("retry", Some(rule)) if rule.retry().is_some() && !field.overrides() => return None,
             _ => {}
         }
         if field.strategy == api_snapshot::config::Strategy::Additive {
-            value += " (strategy: Additive)";
+            suffix += " (strategy: Additive)";
         }
         Some(Field {
             name: field.name,
-            value,
+            value: value + &suffix,
+            text: text.map(|text| text + &suffix),
             from: field.policy.clone(),
             overrides: Some(field.overrides()),
         })
@@ -125,7 +143,7 @@ fn as_text<S: Serializer>(key: &ObjectKey, serializer: S) -> Result<S::Ok, S::Er
     serializer.serialize_str(key.to_string().trim_end())
 }
 
-fn value(field: &ClientField) -> String {
+fn value(field: &ClientField, units: Units) -> String {
     match field {
         ClientField::ClientIp(ClientIp::Connection) => "the peer of the connection".into(),
         ClientField::ClientIp(ClientIp::TrustedHops(hops)) => {
@@ -171,7 +189,7 @@ fn value(field: &ClientField) -> String {
                 ("idle", timeouts.idle_ms),
                 ("connection", timeouts.connection_ms),
             ],
-            " ms",
+            |_, ms| units.duration(ms),
         ),
         ClientField::Limits(limits) => numbers(
             [
@@ -180,7 +198,10 @@ fn value(field: &ClientField) -> String {
                 ("streams", limits.streams),
                 ("connectionsPerClient", limits.connections_per_client),
             ],
-            "",
+            |name, number| match (name, units) {
+                ("headerSize", Units::Written) => units.size(number),
+                _ => number.to_string(),
+            },
         ),
         ClientField::Paths(paths) => {
             let dots = paths
@@ -242,9 +263,9 @@ fn ranges(ranges: &[AddressRange]) -> String {
     Vec::from_iter(texts).join(" ")
 }
 
-fn numbers<T: std::fmt::Display>(fields: [(&str, Option<T>); 4], unit: &str) -> String {
+fn numbers<T>(fields: [(&str, Option<T>); 4], text: impl Fn(&str, T) -> String) -> String {
     let set = fields
         .into_iter()
-        .filter_map(|(name, value)| Some(format!("{name} {}{unit}", value?)));
+        .filter_map(|(name, value)| Some(format!("{name} {}", text(name, value?))));
     Vec::from_iter(set).join(", ")
 }

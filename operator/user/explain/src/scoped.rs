@@ -94,6 +94,7 @@ fn hide_policies(scope: &Scope, answer: &mut Answer) -> bool {
     let hide = |field: &mut Field| {
         field.from = ObjectKey::new("", &field.from.kind, "", "");
         field.value.clear();
+        field.text = None;
     };
     foreign.map(hide).count() > 0
 }

@@ -9,6 +9,7 @@ use api::{
     BackendKey, GatewayKey, Kind, ListenerKey, ListenerOwner, ObjectKey, Revision, RouteKey,
 };
 use api_snapshot::config::ListenerProtocol;
+use api_snapshot::units::Units;
 use api_snapshot::{FactKey, GatewayEntry, GatewayEntryKey, Op, decode};
 use shard_proxy_table::{Listener, Policies, Rule};
 
@@ -39,6 +40,8 @@ pub struct ServedRule {
     pub entry: GatewayEntry,
     /// Its own filters, timeouts and retries, and those of its backends.
     pub steps: Vec<String>,
+    /// These steps with the units that users write.
+    pub step_texts: Vec<String>,
 }
 
 /// A listener, or a rule on one of its listeners.
@@ -143,8 +146,10 @@ pub fn collect_from_gateway(
                 fields: in_effect(listener, policies.map(AsRef::as_ref), rule),
             });
         }
+        let steps = |units| rule.map_or_else(Vec::new, |rule| own_steps(rule, units));
         own.rules.push(ServedRule {
-            steps: rule.map(own_steps).unwrap_or_default(),
+            steps: steps(Units::Base),
+            step_texts: steps(Units::Written),
             route,
             position: index,
             field,
@@ -169,18 +174,20 @@ fn in_effect(
     all
 }
 
-fn own_steps(rule: &Rule<Target>) -> Vec<String> {
+fn own_steps(rule: &Rule<Target>, units: Units) -> Vec<String> {
     let steps = text::rule_steps(rule, None).into_iter();
     let mut texts = Vec::from_iter(steps.map(|step| match step.type_ {
-        "filter" => step.description,
-        other => format!("{other}: {}", step.description),
+        "filter" => step.described(units).to_owned(),
+        other => format!("{other}: {}", step.described(units)),
     }));
     for (at, backend) in rule.backends.iter().enumerate() {
         let Some(target) = &backend.target else {
             continue;
         };
         let steps = text::backend_steps(rule, at).into_iter();
-        texts.extend(steps.map(|step| format!("for {}: {}", target.key.name, step.description)));
+        texts.extend(
+            steps.map(|step| format!("for {}: {}", target.key.name, step.described(units))),
+        );
     }
     texts
 }

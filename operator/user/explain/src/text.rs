@@ -2,6 +2,7 @@
 
 use api_snapshot::config::{BackendTls, PathChange, Retry, SessionPersistence, Trust};
 use api_snapshot::facts;
+use api_snapshot::units::Units;
 use http::{HeaderName, HeaderValue};
 use shard_proxy_table::head::AsValue;
 use shard_proxy_table::step::{self, Cors};
@@ -25,7 +26,7 @@ pub(crate) fn rule_steps(
     steps.extend(cors.map(|cors| Step::new("cors", cors_text(cors))));
     let early = compiled.early_actions();
     steps.extend(early.map(|all| filter(format!("actions before the policies: {}", all.count()))));
-    steps.extend(filters(&compiled.steps).into_iter().map(filter));
+    steps.extend(compiled.steps.iter().filter_map(filter_step));
     let session = extensions.and_then(|extensions| extensions.session.as_deref());
     steps.extend(session.map(|session| session_step(session, "backend and endpoint")));
     let own = compiled.timeouts();
@@ -35,14 +36,15 @@ pub(crate) fn rule_steps(
         ("backendRequest", timeouts.backend_request_ms),
         ("idle", idle_ms),
     ];
-    steps.extend(
-        timeouts
-            .into_iter()
-            .filter_map(|(name, ms)| Some(Step::new("timeout", format!("{name} {} ms", ms?)))),
-    );
+    steps.extend(timeouts.into_iter().filter_map(|(name, ms)| {
+        let ms = ms?;
+        Some(Step::with_units("timeout", |units| {
+            format!("{name} {}", units.duration(ms))
+        }))
+    }));
     let own = compiled.retry();
     let retry = policies.map_or(own, |policies| policies.retry(own));
-    steps.extend(retry.map(|retry| Step::new("retry", retry_text(retry))));
+    steps.extend(retry.map(|retry| Step::with_units("retry", |units| retry_text(retry, units))));
     steps.extend(mirrors(compiled, None));
     steps
 }
@@ -104,7 +106,8 @@ pub(crate) fn backend(
     let constraint = fact.and_then(|fact| fact.retry_constraint);
     let steps = [
         tls.map(|tls| Step::new("tls", tls_text(tls))),
-        wake_text(wake, while_asleep).map(|text| Step::new("wake", text)),
+        (wake.is_some() || while_asleep.is_some())
+            .then(|| Step::with_units("wake", |units| wake_text(wake, while_asleep, units))),
         constraint.map(|constraint| {
             Step::new(
                 "retry",
@@ -128,19 +131,18 @@ pub(crate) fn backend(
 }
 
 /// What happens to a request while its backend is at zero. `timeout_ms` is `None` if the backend does not scale to zero.
-fn wake_text(timeout_ms: Option<u32>, filter: Option<&WhileAsleep>) -> Option<String> {
+fn wake_text(timeout_ms: Option<u32>, filter: Option<&WhileAsleep>, units: Units) -> String {
     let filter = filter.map(|filter| (filter.wakes, filter.status.as_u16()));
-    Some(match (timeout_ms, filter) {
-        (None, None) => return None,
-        (None, Some(_)) => "whileAsleep has no effect: this backend does not scale to zero".into(),
-        (Some(ms), None) => format!("without an endpoint, a request waits up to {ms} ms for one"),
-        (Some(ms), Some((true, status))) => format!(
-            "without an endpoint, a request starts the backend and gets {status}, for up to {ms} ms"
+    match (timeout_ms.map(|ms| units.duration(ms)), filter) {
+        (None, _) => "whileAsleep has no effect: this backend does not scale to zero".into(),
+        (Some(time), None) => format!("without an endpoint, a request waits up to {time} for one"),
+        (Some(time), Some((true, status))) => format!(
+            "without an endpoint, a request starts the backend and gets {status}, for up to {time}"
         ),
         (Some(_), Some((false, status))) => format!(
             "without an endpoint, a request gets {status}; it neither starts the backend nor keeps it awake"
         ),
-    })
+    }
 }
 
 /// Whether a backend has an endpoint, or gets one when a request waits.
@@ -175,19 +177,28 @@ pub(crate) fn action(applied: &step::AppliedAction, count: usize) -> Step {
 
 /// The filters of a rule or a listener, in the order in which they run.
 pub(crate) fn filters(steps: &[step::Step<Target>]) -> Vec<String> {
-    let texts = steps.iter().filter_map(|step| match step {
-        step::Step::Actions(actions) => Some(format!("actions: {}", actions.count())),
-        step::Step::BodyLimit(bytes) => Some(format!("a body of more than {bytes} bytes gets 413")),
-        step::Step::ExternalAuth(authorizer) => Some(match &authorizer.backend {
+    let steps = steps.iter().filter_map(filter_step);
+    steps.map(|step| step.description).collect()
+}
+
+fn filter_step(step: &step::Step<Target>) -> Option<Step> {
+    let text = match step {
+        step::Step::Actions(actions) => format!("actions: {}", actions.count()),
+        step::Step::BodyLimit(bytes) => {
+            return Some(Step::with_units("filter", |units| {
+                format!("a body of more than {} gets 413", units.size(*bytes))
+            }));
+        }
+        step::Step::ExternalAuth(authorizer) => match &authorizer.backend {
             Some(backend) => format!(
                 "authorizer {} must allow the request, and can change its headers",
                 backend.key
             ),
             None => "invalid reference to an authorizer".to_owned(),
-        }),
-        other => other.filter().map(filter_text),
-    });
-    texts.collect()
+        },
+        other => filter_text(other.filter()?),
+    };
+    Some(Step::new("filter", text))
 }
 
 pub(crate) fn value(value: impl AsValue) -> String {
@@ -329,7 +340,7 @@ fn mirror_text(mirror: &RuleMirror<Target>) -> String {
 }
 
 /// `at most 2 times, also after status 500, 503`.
-fn retry_text(retry: &Retry) -> String {
+fn retry_text(retry: &Retry, units: Units) -> String {
     if retry.attempts == 0 {
         return "never".to_owned();
     }
@@ -340,7 +351,7 @@ fn retry_text(retry: &Retry) -> String {
         text.push_str(&format!(", also after status {}", codes.join(", ")));
     }
     if let Some(backoff) = retry.backoff_ms {
-        text.push_str(&format!(", after {backoff} ms or more"));
+        text.push_str(&format!(", after {} or more", units.duration(backoff)));
     }
     text
 }

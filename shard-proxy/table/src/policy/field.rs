@@ -22,6 +22,8 @@ pub struct Field<B> {
     pub name: &'static str,
     /// Its value in one line.
     pub summary: String,
+    /// That line with the units that users write, if it differs.
+    pub written_summary: Option<String>,
     /// The policy that sets it.
     pub policy: ObjectKey,
     /// How it combines with the same field of other policies.

@@ -48,7 +48,7 @@ async function check(tab: Tab, name: string) {
 test('a route shows its rules and inherited policies, and Explain asks for a request that it matches', async (t) => {
   const tab = await newTab(t, up.url);
   for (const [path, ...texts] of [
-    ['HTTPRoute/team-a/orders', 'POST /orders x-app: ios', 'timeout: request 3000 ms'],
+    ['HTTPRoute/team-a/orders', 'POST /orders x-app: ios', 'timeout: request 3 s'],
     ['GRPCRoute/team-a/greeter', 'method Greet'],
   ] as const) {
     await open(tab, `/routes/${path}`);

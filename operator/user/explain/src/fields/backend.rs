@@ -4,14 +4,31 @@ use api::{BackendKey, Kind};
 use api_snapshot::backend_settings::{
     BackendSettings, Ejection, HashKey, HealthCheck, Probe, RequestLimit,
 };
+use api_snapshot::units::Units;
 
 use super::Field;
 
 /// The fields of the BackendPolicy of a backend.
 pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field> {
+    let both = summaries(settings, Units::Base).zip(summaries(settings, Units::Written));
+    let fields = both.map(|((name, value), (_, text))| Field {
+        name,
+        text: (text != value).then_some(text),
+        value,
+        from: Kind::BackendPolicy.object(&backend.namespace, &settings.policy),
+        overrides: None,
+    });
+    fields.collect()
+}
+
+/// The name and the summary of each field that is set.
+fn summaries(
+    settings: &BackendSettings,
+    units: Units,
+) -> impl Iterator<Item = (&'static str, String)> {
     // Without `..`, so that a new setting cannot be forgotten here.
     let BackendSettings {
-        policy,
+        policy: _,
         connect_timeout_ms,
         idle_timeout_ms,
         hash_by,
@@ -26,7 +43,7 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
         uses_standby,
         proxy_protocol,
     } = settings;
-    let time = |ms: &Option<u32>| ms.map(|ms| format!("{ms} ms"));
+    let time = |ms: &Option<u32>| ms.map(|ms| units.duration(ms));
     let connections = connections_max.map(|max| format!("{max} for each endpoint and shard"));
     let values = [
         ("connectTimeout", time(connect_timeout_ms)),
@@ -53,20 +70,23 @@ pub fn of_backend(backend: &BackendKey, settings: &BackendSettings) -> Vec<Field
             proxy_protocol.map(|version| format!("{version:?}")),
         ),
         ("limits.connections", connections),
-        ("limits.requests", requests.map(limit_text)),
+        (
+            "limits.requests",
+            requests.map(|limit| limit_text(limit, units)),
+        ),
         ("slowStart", time(slow_start_ms)),
-        ("ejection", ejection.map(ejection_text)),
-        ("healthCheck", health_check.as_ref().map(check_text)),
+        (
+            "ejection",
+            ejection.map(|ejection| ejection_text(ejection, units)),
+        ),
+        (
+            "healthCheck",
+            health_check.as_ref().map(|check| check_text(check, units)),
+        ),
     ];
-    let fields = values.into_iter().filter_map(|(name, value)| {
-        Some(Field {
-            name,
-            value: value?,
-            from: Kind::BackendPolicy.object(&backend.namespace, policy),
-            overrides: None,
-        })
-    });
-    fields.collect()
+    values
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
 }
 
 fn hash_text(key: &HashKey) -> String {
@@ -79,21 +99,29 @@ fn hash_text(key: &HashKey) -> String {
     }
 }
 
-fn limit_text(limit: RequestLimit) -> String {
+fn limit_text(limit: RequestLimit, units: Units) -> String {
     format!(
-        "{} for each endpoint and shard; {} more wait up to {} ms",
-        limit.requests_max, limit.queue_max, limit.queue_timeout_ms
+        "{} for each endpoint and shard; {} more wait up to {}",
+        limit.requests_max,
+        limit.queue_max,
+        units.duration(limit.queue_timeout_ms)
     )
 }
 
-fn ejection_text(ejection: Ejection) -> String {
+fn ejection_text(ejection: Ejection, units: Units) -> String {
+    let shortest = match units {
+        Units::Base => ejection.time_ms.to_string(),
+        Units::Written => units.duration(ejection.time_ms),
+    };
     format!(
-        "failures {}; for {} to {} ms; at most {}% of the endpoints",
-        ejection.failures, ejection.time_ms, ejection.time_ms_max, ejection.percent_max
+        "failures {}; for {shortest} to {}; at most {}% of the endpoints",
+        ejection.failures,
+        units.duration(ejection.time_ms_max),
+        ejection.percent_max
     )
 }
 
-fn check_text(check: &HealthCheck) -> String {
+fn check_text(check: &HealthCheck, units: Units) -> String {
     let probe = match &check.probe {
         Probe::Tcp => "TCP".into(),
         Probe::Http { target, host } => {
@@ -103,7 +131,9 @@ fn check_text(check: &HealthCheck) -> String {
         Probe::Grpc(service) => format!("gRPC {service}"),
     };
     format!(
-        "{probe} every {} ms; timeout {} ms; failures {}",
-        check.interval_ms, check.timeout_ms, check.failures
+        "{probe} every {}; timeout {}; failures {}",
+        units.duration(check.interval_ms),
+        units.duration(check.timeout_ms),
+        check.failures
     )
 }

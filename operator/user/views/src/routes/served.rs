@@ -147,6 +147,7 @@ fn effective_field(scope: &Scope, field: &Field, applies_to: String) -> Effectiv
         } else {
             String::new()
         },
+        text: field.text.clone().filter(|_| is_visible),
         source: ObjectRef::within(scope, &field.from),
         annotations: is_derived.then(|| field.annotations().to_owned()),
         is_enforced: field.overrides == Some(true),
@@ -164,6 +165,7 @@ fn rule(served: &ServedRule) -> RouteRule {
         hosts: hosts.into_iter().flatten().take(HOSTS_MAX).collect(),
         matches: Vec::new(),
         steps: served.steps.clone(),
+        step_texts: (served.step_texts != served.steps).then(|| served.step_texts.clone()),
         backends: Vec::new(),
         has_different_filters: false,
         example: None,

@@ -111,7 +111,7 @@ fn the_url_selects_the_gateway_and_the_text_stays_short() {
         ),
         (
             "shop7.localhost",
-            "timeouts from ClientPolicy random/slow: idle 2000 ms",
+            "timeouts from ClientPolicy random/slow: idle 2 s",
         ),
         (
             "shop7.localhost -H Connection:upgrade -H Upgrade:websocket",

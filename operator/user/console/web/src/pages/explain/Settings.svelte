@@ -11,18 +11,18 @@
 
 {#if fields.length || steps.length}
   <ul class="plain small">
-    {#each fields as { field, value, from, overrides }, index (index)}
+    {#each fields as { field, value, text, from, overrides }, index (index)}
       <li>
         <code class="chip">{field}</code>
         <div>
-          {#if value}<div lang="en">{value}</div>{/if}
+          {#if value}<div lang="en">{text ?? value}</div>{/if}
           <ObjectLink object={parseObject(from).object} withKind />
           {#if overrides}<Badge tone="warn">{t.explain.overrides}</Badge>{/if}
         </div>
       </li>
     {/each}
-    {#each steps as { type, description }, index (index)}
-      <li><code class="chip">{type}</code><span lang="en">{description}</span></li>
+    {#each steps as { type, description, text }, index (index)}
+      <li><code class="chip">{type}</code><span lang="en">{text ?? description}</span></li>
     {/each}
   </ul>
 {/if}

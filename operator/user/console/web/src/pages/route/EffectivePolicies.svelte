@@ -25,11 +25,11 @@
         </tr>
       </thead>
       <tbody>
-        {#each fields as { field, value, source, annotations, isEnforced, appliesTo }, index (index)}
+        {#each fields as { field, value, text, source, annotations, isEnforced, appliesTo }, index (index)}
           <tr>
             <th scope="row"><code>{field}</code></th>
             <td class="wrap" data-label={t.policies.value}>
-              {#if source.name}<span lang="en">{value}</span>{:else}<span class="muted">{t.object.otherNamespace}</span>{/if}
+              {#if source.name}<span lang="en">{text ?? value}</span>{:else}<span class="muted">{t.object.otherNamespace}</span>{/if}
             </td>
             <td data-label={t.policies.source}>
               {#if annotations}<span class="wrap" lang="en">{annotations}</span>{:else}<ObjectLink object={source} {within} withKind />{/if}

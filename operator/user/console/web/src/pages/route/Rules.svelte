@@ -37,7 +37,7 @@
               <span class="small muted">{[rule.field, rule.name ?? [], showHosts ? rule.hosts : []].flat().join(' · ')}</span>
             </th>
             <td class="small wrap" data-label={t.route.filters}>
-              {#each rule.steps as step, at (at)}<div lang="en">{step}</div>{:else}<span class="muted">–</span>{/each}
+              {#each rule.stepTexts ?? rule.steps as step, at (at)}<div lang="en">{step}</div>{:else}<span class="muted">–</span>{/each}
             </td>
             <td data-label={t.route.backends}>
               {#each rule.backends as { object, percent: share }, at (at)}
