@@ -9,6 +9,7 @@ mod placement;
 mod pool;
 mod probes;
 mod problems;
+mod receipts;
 mod slo;
 mod usage;
 mod views;
@@ -78,7 +79,8 @@ impl AdminApi {
             "/api/v1/failing" => json(&self.failing(parameters)),
             "/api/v1/attached" => json(&self.attached(parameters)),
             "/api/v1/reach" => self.reach(parameters)?,
-            "/api/v1/revisions" => self.revisions(parameters.value("last", "a number")?),
+            "/api/v1/receipt" => json(&self.receipt(parameters)?),
+            "/api/v1/revisions" => self.revisions(parameters)?,
             "/api/v1/shards" => json(&with_aliases(self.shards())),
             "/api/v1/placement" => json(&self.placement(&Rows::of(parameters)?)),
             "/api/v1/rebalance" => json(&self.rebalance()),
@@ -95,6 +97,10 @@ impl AdminApi {
                 }
                 if let Some(object) = path.strip_prefix("/api/v1/objects/") {
                     return Ok(self.object(object));
+                }
+                if let Some(name) = path.strip_prefix("/api/v1/namespaces/") {
+                    let exists = self.inspector.has_namespace(name.to_owned());
+                    return Ok(json(&exists.map_err(views::busy)?));
                 }
                 if let Some(backend) = path.strip_prefix("/api/v1/backends/") {
                     return Ok(self.backend(backend));
@@ -154,10 +160,16 @@ impl AdminApi {
         info
     }
 
-    fn revisions(&self, last: Option<usize>) -> Reply {
-        let records = &self.state.history.read().0;
+    fn revisions(&self, parameters: &Parameters) -> Result<Reply, Reply> {
+        let last: Option<usize> = parameters.value("last", "a number")?;
+        let only_changes = parameters.value("changes", "true or false")? == Some(true);
+        let history = self.state.history.read();
+        let records = history.0.iter();
+        let records: Vec<_> = records
+            .filter(|record| !only_changes || record.is_change())
+            .collect();
         let older = last.map_or(0, |last| records.len().saturating_sub(last));
-        json(&with_aliases(records.iter().skip(older)))
+        Ok(json(&with_aliases(records.into_iter().skip(older))))
     }
 
     /// Metadata of the selected objects in the folder.

@@ -120,3 +120,23 @@ pub struct HeldObject {
     /// The cause, and what to do.
     pub message: String,
 }
+
+/// Whether shards serve versions of objects that have no status.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "camelCase")]
+pub enum Receipt {
+    /// Each shard that can use them serves them.
+    Served,
+    /// They are on their way.
+    Pending {
+        /// What they wait for.
+        reason: String,
+        /// A revision that has them, once they are committed. The next request passes it as `until`.
+        revision: Option<u64>,
+    },
+    /// An earlier version of one stays until someone acts.
+    Refused {
+        /// The object and the cause.
+        reason: String,
+    },
+}

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use api::{GatewayKey, ObjectKey, Revision};
+use api::{GatewayKey, Kind, ObjectKey, Revision};
 use api_snapshot::{ChangeNote, Delta, Epoch, FactKey, Origin};
 use minicbor::{Decode, Encode};
 use serde::Serialize;
@@ -74,6 +74,14 @@ impl Record {
             notes: delta.origin.notes.clone(),
         })
     }
+
+    /// Whether it changes routing or an object of a user. The other revisions have endpoints, shares
+    /// of budgets and moves, which traffic and pods cause all the time.
+    pub fn is_change(&self) -> bool {
+        let is_slice = |object: &&ObjectKey| Kind::of(object) == Some(Kind::EndpointSlice);
+        let slices = self.objects.iter().filter(is_slice).count();
+        self.entries > 0 || self.objects_total as usize > slices
+    }
 }
 
 impl History {
@@ -87,11 +95,10 @@ impl History {
                     .iter()
                     .any(api_snapshot::spec_history::SpecHistory::records)
             };
-            let oldest = self
-                .0
-                .iter()
-                .take(HISTORY_MAX * 4 / 5)
-                .position(|record| record.entries == 0 && !is_of_user(record));
+            let older = || self.0.iter().take(HISTORY_MAX * 4 / 5);
+            let oldest = older()
+                .position(|record| !record.is_change())
+                .or_else(|| older().position(|record| record.entries == 0 && !is_of_user(record)));
             self.0.remove(oldest.unwrap_or_default());
         }
     }
@@ -178,6 +185,25 @@ mod tests {
             })
         };
         History(revisions.into_iter().filter_map(record).collect())
+    }
+
+    #[test]
+    fn bookkeeping_is_no_change_and_does_not_displace_one() {
+        let mut history = history(1..=3);
+        for (record, kind) in history
+            .0
+            .iter_mut()
+            .zip([Kind::Secret, Kind::EndpointSlice])
+        {
+            (record.objects, record.objects_total) = (vec![kind.object("a", "b")], 1);
+        }
+        history.0[2].entries = 1;
+        for record in self::history(4..2000).0 {
+            history.push(record);
+        }
+        let changes = history.0.iter().filter(|record| record.is_change());
+        let revisions: Vec<u64> = changes.map(|record| record.revision.0).collect();
+        assert_eq!((revisions, history.0.len()), (vec![1, 3], HISTORY_MAX));
     }
 
     #[test]

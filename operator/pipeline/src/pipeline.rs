@@ -246,7 +246,7 @@ impl Pipeline {
                 }
                 event = next_event(&mut self.services) => self.cluster_event(event),
                 Some(request) = self.backups.requests.recv() => self.restore(request).await,
-                Some(inspection) = self.inspections.next() => self.inspect(inspection),
+                Some(inspection) = self.inspections.next() => self.inspect(inspection, &source),
                 _ = ticks.tick() => {
                     self.planner.versions_mut().maintain(&self.state.snapshot_copy(), leads);
                     self.remove_recovered_state();
@@ -259,16 +259,32 @@ impl Pipeline {
         }
     }
 
-    fn inspect(&self, inspection: Inspection) {
+    fn inspect(&self, inspection: Inspection, source: &Source) {
         inspection.run(&Objects {
             planner: &self.planner,
             statuses: &self.status.statuses.read(),
             snapshot: &self.state.snapshot_copy(),
+            has_planned: &|key, version| self.has_planned(source, key, version),
             propagated: &|gateway| {
                 let progress = self.status.progress.gateway(gateway)?;
                 Some((progress.propagated, progress.shards.clone(), progress.took))
             },
         });
+    }
+
+    /// Between two steps, a leader has committed each change that does not wait in the intake.
+    fn has_planned(&self, source: &Source, key: &ObjectKey, version: &str) -> bool {
+        // The intake has the changes of a folder by their namespace.
+        let queues = [
+            self.tenants.tenant_of(&key.namespace),
+            api::TenantId::Namespace(key.namespace.to_string()),
+        ];
+        self.leads()
+            && !self.proposer.needs_resync()
+            && source.has_read(key, version)
+            && !queues
+                .iter()
+                .any(|tenant| self.intake.has_changes_of(tenant))
     }
 
     /// Processes new changes, or with `None` only those that wait.

@@ -108,6 +108,17 @@ impl Source {
         read.batch
     }
 
+    /// Whether the batches so far have a version of an object: the hash of its document in a folder,
+    /// or its `metadata.resourceVersion`.
+    pub(crate) fn has_read(&self, key: &ObjectKey, version: &str) -> bool {
+        match self {
+            Self::Dir(source) => source.records().has_loaded(key, version),
+            Self::Kube(source, _) => version
+                .parse()
+                .is_ok_and(|version| source.has_read(key, version)),
+        }
+    }
+
     /// Whether Secrets and ConfigMaps are read by name.
     pub(crate) fn reads_by_name(&self) -> bool {
         matches!(self, Self::Kube(..))

@@ -19,7 +19,7 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/objects", "json", "uid, generation and file of each object in the folder; with the same parameters"),
     ("/api/v1/objects/GROUP/KIND/NAMESPACE/NAME", "json", "these and the status of one object; core and - stand for no group and no namespace"),
     ("/api/v1/bindings", "json", "addresses, ports and shards of each Gateway"),
-    ("/api/v1/revisions", "json", "the last 1,000 revisions; ?last=N for fewer"),
+    ("/api/v1/revisions", "json", "the last 1,000 revisions; ?last=N for fewer, ?changes=true for those that change objects or routing"),
     ("/api/v1/shards", "json", "the last report of each shard"),
     ("/api/v1/placement", "json", "the shards of tenants and Gateways; ?of= selects a tenant or a Gateway, and ?gateways=false omits the Gateways"),
     ("/api/v1/rebalance", "json", "the moves that a rebalance would cause"),
@@ -47,6 +47,7 @@ const PUBLIC: &[(&str, &str, &str)] = &[
     ("/api/v1/object-problems", "json", "a page of problems, each with its object"),
     ("/api/v1/choices/NAMESPACE", "json", "the Gateways, Services and classes for a route"),
     ("/api/v1/namespaces", "json", "the names of all namespaces"),
+    ("/api/v1/namespaces/NAMESPACE", "json", "whether a namespace has a manifest or an object"),
     ("/api/v1/tenants", "json", "a page of tenants with quotas and budgets, the worst first"),
     ("/api/v1/tenants/namespace/NAMESPACE", "json", "the health, limits, traffic and usage of a namespace without a Tenant; for a Tenant, use tenants/tenant/NAME"),
     ("/api/v1/overview", "json", "totals, traffic and the busiest tenants"),
@@ -60,6 +61,7 @@ const INTERNAL: &[(&str, &str, &str)] = &[
     ("/api/v1/reach?address=&port=&host=[&tls=true][&udp=true]", "cbor", "the Gateways that a request can reach, for shardway explain"),
     ("/api/v1/entries/NAMESPACE/NAME[?host=]", "cbor", "the entries of a Gateway, for shardway explain"),
     ("/api/v1/backends/NAMESPACE/NAME/PORT[/UDP|/XBackend]", "cbor", "the endpoints of a backend, for shardway explain"),
+    ("/api/v1/receipt?object=KIND/NAMESPACE/NAME/VERSION&since=[&until=]", "json", "whether shards serve objects without a status, for shardway apply"),
     ("/api/v1/draft?object=[&delete=][&secret=][&host=]", "cbor", "the entries that unsaved objects would cause, for the console"),
 ];
 

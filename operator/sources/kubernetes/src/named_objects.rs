@@ -214,6 +214,11 @@ impl NamedObjects {
         outdated
     }
 
+    /// The version that was read; empty if there is none. `None` if nothing refers to the object.
+    pub(crate) fn version_of(&self, key: &ObjectKey) -> Option<&str> {
+        Some(self.objects.get(key)?.read.as_deref().unwrap_or_default())
+    }
+
     /// Number of objects that were never read, or were forgotten as outdated.
     pub(crate) fn unread(&self) -> usize {
         self.unread

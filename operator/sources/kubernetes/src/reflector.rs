@@ -75,6 +75,11 @@ impl Reflector {
         self.is_complete
     }
 
+    /// The `metadata.resourceVersion` of an object's last event.
+    pub(crate) fn resource_version(&self, key: &ObjectKey) -> Option<&str> {
+        Some(&self.objects.get(key)?.resource_version)
+    }
+
     /// Applies an event and adds what changed to `changes`.
     pub(crate) fn apply(&mut self, event: WatchEvent, changes: &mut Changes) {
         match event {

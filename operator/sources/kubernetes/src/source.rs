@@ -246,6 +246,19 @@ impl KubeSource {
         }
     }
 
+    /// Whether the batches so far have this `metadata.resourceVersion` of an object, or a later one.
+    /// True for an object that the source does not read, such as an unused Secret.
+    pub fn has_read(&self, key: &ObjectKey, version: u64) -> bool {
+        let read = if Kind::of(key).is_some_and(kinds::is_read_by_name) {
+            self.named.version_of(key)
+        } else {
+            let mut watches = self.watches.values();
+            watches.find_map(|watch| watch.version_of(key))
+        };
+        let is_current = |read: &str| read.parse().is_ok_and(|read: u64| read >= version);
+        read.is_none_or(is_current) && !self.withheld.contains(key)
+    }
+
     /// The status fields of the installed CRDs. The source keeps them up to date.
     pub fn schemas(&self) -> Schemas {
         self.schemas.clone()

@@ -63,6 +63,11 @@ pub fn spec_hash(object: &Value) -> String {
     Digest::of_spec(object).to_string()
 }
 
+/// The hash by which [`crate::ObjectRecords::has_loaded`] identifies a document, with its metadata.
+pub fn content_hash(object: &Value) -> String {
+    Digest::of(object).to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

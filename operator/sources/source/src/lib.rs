@@ -21,7 +21,7 @@ mod folder;
 mod placeholders;
 mod records;
 
-pub use digest::spec_hash;
+pub use digest::{content_hash, spec_hash};
 pub use dir::{DirSource, Manifests, OpenError, load_folder};
 pub use folder::NOT_AN_OBJECT;
 pub use placeholders::{

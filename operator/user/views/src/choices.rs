@@ -28,6 +28,14 @@ impl Inspector {
         Ok(ranked.into_iter().map(|(_, name)| name).collect())
     }
 
+    /// Whether a namespace has a manifest or an object.
+    ///
+    /// # Errors
+    /// [`Busy`].
+    pub fn has_namespace(&self, name: String) -> Result<bool, Busy> {
+        self.inspect(move |objects| objects.index().namespace_names().any(|own| *own == name))
+    }
+
     /// `None` outside the scope. The namespace need not exist yet.
     ///
     /// # Errors

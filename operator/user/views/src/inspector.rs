@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::{Coverage, GatewayKey, Revision};
+use api::{Coverage, GatewayKey, ObjectKey, Revision};
 use api_snapshot::RoutingSnapshot;
 use operator_index::Index;
 use operator_planner::Planner;
@@ -30,6 +30,8 @@ pub struct Objects<'a> {
     pub statuses: &'a Statuses,
     /// What is committed.
     pub snapshot: &'a RoutingSnapshot,
+    /// Whether this replica leads, and its planner has taken a version of an object.
+    pub has_planned: &'a dyn Fn(&ObjectKey, &str) -> bool,
     /// `None` before the first commit of a Gateway.
     pub propagated: &'a dyn Fn(&GatewayKey) -> Option<Propagated>,
 }

@@ -54,6 +54,11 @@ impl NamedReader {
         self.objects.forget_outdated()
     }
 
+    /// See [`NamedObjects::version_of`].
+    pub(super) fn version_of(&self, key: &ObjectKey) -> Option<&str> {
+        self.objects.version_of(key)
+    }
+
     /// Number of objects that were never read, or were forgotten as outdated.
     pub(super) fn unread(&self) -> usize {
         self.objects.unread()

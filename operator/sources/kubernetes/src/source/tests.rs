@@ -283,3 +283,34 @@ async fn namespaces_share_the_discovery_and_too_many_are_a_note() {
     }
     assert!(counts[0] > 0 && counts[1] < 2 * counts[0], "{counts:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_version_counts_as_read_once_a_batch_has_it() {
+    let client = client(|(_, path, _): &Request| {
+        let metadata = json!({"namespace": "a", "name": "b", "uid": "u", "resourceVersion": "5"});
+        if path.starts_with("/api/v1/namespaces/a/secrets/b") {
+            let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata});
+            return Some((200, secret));
+        }
+        let mut reply = groups(path).unwrap_or_else(|| empty(path));
+        if let Some((200, Value::Object(list))) = &mut reply
+            && path.starts_with("/api/v1/services")
+        {
+            let service =
+                json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {}});
+            list.insert("items".into(), json!([service]));
+        }
+        reply
+    });
+    let mut source = KubeSource::start(ApiServer::with_client(client), &Settings::default());
+    let [service, secret] = [Kind::Service, Kind::Secret].map(|kind| kind.object("a", "b"));
+    let read = |source: &KubeSource, key| [4, 5, 10].map(|version| source.has_read(key, version));
+    assert_eq!(read(&source, &service), [false; 3]);
+    source.initial().await;
+    assert_eq!(read(&source, &service), [true, true, false]);
+    assert_eq!(read(&source, &secret), [true; 3], "nothing refers to it");
+    source.read_named(&[secret.clone()].into());
+    assert_eq!(read(&source, &secret), [false; 3]);
+    source.wait_for_named(Duration::from_secs(60)).await;
+    assert_eq!(read(&source, &secret), [true, true, false]);
+}

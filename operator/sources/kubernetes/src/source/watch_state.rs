@@ -1,7 +1,7 @@
 //! The state of one watch: its objects, and why it cannot be read.
 
-use api::Kind;
 use api::kind::Presence;
+use api::{Kind, ObjectKey};
 use operator_objects::spec::{Crd, Event, Object};
 use operator_objects::{Problem, Unread};
 use tokio::task::AbortHandle;
@@ -47,6 +47,18 @@ impl WatchState {
     /// Whether the objects were listed, or cannot be listed because the kind or the permission is missing.
     pub(super) fn is_settled(&self) -> bool {
         self.reflector.is_complete() || self.is_missing || self.is_forbidden
+    }
+
+    /// The version of an object that it has; empty before its first event. `None` for an object that
+    /// it does not watch.
+    pub(super) fn version_of(&self, key: &ObjectKey) -> Option<&str> {
+        let is_watched = Kind::of(key) == Some(self.kind)
+            && self
+                .namespace
+                .as_ref()
+                .is_none_or(|own| *own == key.namespace)
+            && self.name.as_ref().is_none_or(|own| *own == key.name);
+        is_watched.then(|| self.reflector.resource_version(key).unwrap_or_default())
     }
 
     /// Whether the objects were listed once.

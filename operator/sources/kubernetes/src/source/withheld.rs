@@ -29,6 +29,10 @@ impl Withheld {
         }
     }
 
+    pub(super) fn contains(&self, key: &ObjectKey) -> bool {
+        self.events.contains_key(key)
+    }
+
     /// Returns the events whose objects refer only to read ones, including earlier events. Adds the objects of the others to `unread`.
     ///
     /// Cost: O(1) if nothing is unread and nothing waits, otherwise O(events + waiting objects).

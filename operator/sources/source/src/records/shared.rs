@@ -69,6 +69,13 @@ impl ObjectRecords {
         self.read().get(key).map(|entry| entry.record(key))
     }
 
+    /// Whether the last reading of the object's file has found the document with this
+    /// [`crate::content_hash`].
+    pub fn has_loaded(&self, key: &ObjectKey, hash: &str) -> bool {
+        let loaded = self.read().get(key).and_then(|entry| entry.loaded);
+        loaded.is_some_and(|loaded| Some(loaded.content) == Digest::parse(hash))
+    }
+
     /// The records of the selected objects, ordered by key. Each one costs a hash, so the selection comes first.
     pub fn selected(&self, selects: impl Fn(&ObjectKey) -> bool) -> Vec<(ObjectKey, ObjectRecord)> {
         let entries = self.read();

@@ -232,6 +232,7 @@ mod tests {
                 planner: &planner,
                 statuses: &operator_status::Statuses::default(),
                 snapshot: &api_snapshot::RoutingSnapshot::default(),
+                has_planned: &|_, _| true,
                 propagated: &|_| None,
             });
         }
