@@ -395,6 +395,10 @@ field: string,
  */
 value: string,
 /**
+ * The summary with the units that users write, if it differs.
+ */
+text?: string,
+/**
  * The policy or the Ingress. Outside the reader's namespaces, its namespace and name are empty.
  */
 source: ObjectRef,
@@ -567,6 +571,10 @@ field: string,
  * A summary; empty if the reader may not see the policy.
  */
 value: string,
+/**
+ * The summary with the units that users write, if it differs.
+ */
+text?: string,
 /**
  * `KIND NAMESPACE/NAME`; only the kind if the reader may not see the policy.
  */
@@ -1708,6 +1716,10 @@ matches: Array<string>,
  */
 steps: Array<string>,
 /**
+ * These steps with the units that users write, if they differ.
+ */
+stepTexts?: Array<string>,
+/**
  * Its backendRefs in their order, also those that do not resolve.
  */
 backends: Array<RouteBackend>,
@@ -2080,7 +2092,11 @@ type: string,
 /**
  * What it does.
  */
-description: string, };
+description: string,
+/**
+ * The description with the units that users write, if it differs.
+ */
+text?: string, };
 
 /**
  * One tenant. A reader must see at least one of its namespaces, or all namespaces.
