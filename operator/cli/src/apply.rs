@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use api::Kind;
@@ -83,8 +83,11 @@ impl Apply {
         if let Some(writer) = &mut writer {
             writer.check(&documents).await?;
         }
-        if let Some(writer) = writer.as_mut().filter(|_| !is_dry_run) {
+        let ids: Vec<Id> = documents.iter().filter_map(Id::of_document).collect();
+        let (mut writer, mut receipts) = (writer.filter(|_| !is_dry_run), None);
+        if let Some(writer) = &mut writer {
             const PARTIAL: &str = "some objects may have been applied; repeat the command";
+            receipts = Box::pin(wait::Receipts::prepare(client, &ids)).await;
             // Restrictions precede their routes. Until the route follows, a policy for a new rule fails closed, which one write avoids.
             let is_one_write = !self.batch && writer.is_atomic(&documents);
             let (others, members) = documents.split_at_mut(if is_one_write { 0 } else { first });
@@ -115,11 +118,16 @@ impl Apply {
                     text
                 })?,
         );
-        if is_dry_run {
+        let Some(writer) = writer else {
             return Ok(());
+        };
+        let end = Instant::now() + self.timeout;
+        Box::pin(wait::until_served(client, ids, self.timeout, self.output)).await?;
+        // These come last, because the operator reads a Secret only when another object names it.
+        match receipts {
+            Some(receipts) => Box::pin(receipts.until_served(client, &writer, end)).await,
+            None => Ok(()),
         }
-        let ids = documents.iter().filter_map(Id::of_document).collect();
-        Box::pin(wait::until_served(client, ids, self.timeout, self.output)).await
     }
 
     async fn writer(&self, client: &Client) -> anyhow::Result<Writer> {

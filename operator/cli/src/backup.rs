@@ -7,17 +7,23 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use api_atomic_file::{Access, Durability, Options, Temporary};
 use api_snapshot::backup::{BACKUP_BYTES_MAX, Backup};
+use serde_json::{Value, json};
 
 use crate::client::Client;
 use crate::consent::{Consent, Reach};
-use crate::terminal::{one_line, report};
+use crate::output::Output;
+use crate::terminal::{one_line, print, report};
 
 /// The name for standard input and output.
 const STANDARD: &str = "-";
 
 /// Writes a backup. An older file with this name stays until the new one is complete.
-pub(crate) async fn backup(client: &Client, file: &Path) -> anyhow::Result<()> {
+pub(crate) async fn backup(client: &Client, file: &Path, output: Output) -> anyhow::Result<()> {
     let is_standard = file == Path::new(STANDARD);
+    ensure!(
+        !is_standard || output.is_text(),
+        "the backup and its summary cannot share standard output; name a file, or omit -o"
+    );
     ensure!(
         !is_standard || !std::io::stdout().is_terminal(),
         "a backup is binary; name a file, or redirect the output"
@@ -35,6 +41,7 @@ pub(crate) async fn backup(client: &Client, file: &Path) -> anyhow::Result<()> {
     };
     written.with_context(|| format!("write {}", file.display()))?;
     report(&format!("saved {}\n", summary(&backup)));
+    print(&output.render(&fields(&backup), String::new)?);
     Ok(())
 }
 
@@ -57,20 +64,23 @@ pub(crate) async fn restore(
     client: &Client,
     consent: &Consent,
     file: &Path,
+    output: Output,
 ) -> anyhow::Result<String> {
     let (bytes, backup) = read(file)?;
     let subject = format!("restoring {}", summary(&backup));
     consent.confirm(Reach::AllTenants(&subject)).await?;
     client.chosen().await?.act("/api/v1/restore", bytes).await?;
-    Ok(format!("restored {}\n", summary(&backup)))
+    output.render(&fields(&backup), || {
+        format!("restored {}\n", summary(&backup))
+    })
 }
 
 /// Checks a backup without an operator.
-pub(crate) fn verify(file: &Path) -> anyhow::Result<String> {
-    Ok(format!(
-        "the backup is intact: {}\n",
-        summary(&read(file)?.1)
-    ))
+pub(crate) fn verify(file: &Path, output: Output) -> anyhow::Result<String> {
+    let (_, backup) = read(file)?;
+    output.render(&fields(&backup), || {
+        format!("the backup is intact: {}\n", summary(&backup))
+    })
 }
 
 fn read(file: &Path) -> anyhow::Result<(Vec<u8>, Backup)> {
@@ -91,6 +101,15 @@ fn read(file: &Path) -> anyhow::Result<(Vec<u8>, Backup)> {
     );
     let backup = Backup::from_bytes(&bytes).with_context(context)?;
     Ok((bytes, backup))
+}
+
+fn fields(backup: &Backup) -> Value {
+    json!({
+        "revision": backup.revision,
+        "objects": backup.specs.len(),
+        "formatLevel": backup.level,
+        "installation": backup.installation,
+    })
 }
 
 fn summary(backup: &Backup) -> String {

@@ -1,6 +1,7 @@
 //! `describe`: the problems of an object, its conditions, the objects that are related to it, the fields of policies in effect, its traffic, its Events and its spec.
 
 mod effective;
+mod json;
 mod sections;
 mod served;
 mod traffic;
@@ -35,7 +36,11 @@ struct Surroundings {
     events: Option<BTreeMap<[String; 3], Vec<Value>>>,
 }
 
-pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::Result<String> {
+pub(crate) async fn describe(
+    client: &Client,
+    selection: &Selection,
+    format: output::Output,
+) -> anyhow::Result<String> {
     let store = Store::new(client);
     let mut found = selection
         .targets()?
@@ -69,6 +74,9 @@ pub(crate) async fn describe(client: &Client, selection: &Selection) -> anyhow::
         routes,
         events,
     };
+    if !format.is_text() {
+        return format.render(&surroundings.json(objects), String::new);
+    }
     let texts = objects
         .iter()
         .map(|(id, object)| surroundings.describe(id, object));
@@ -99,8 +107,7 @@ impl Surroundings {
     fn describe(&self, id: &Id, object: &Value) -> anyhow::Result<String> {
         let (key, status) = (id.key(), &object["status"]);
         let mut head = format!("{}\n", one_line(&key.to_string()));
-        let others = defects(status).into_iter().skip(1).map(|of| of.message);
-        let problems = self.context.problem(id, object).into_iter().chain(others);
+        let problems = self.problems(id, object).into_iter();
         head.extend(problems.map(|message| line("problem:", &message)));
         head += &self.served.lines(&key);
         let route = self.routes.get(&key);
@@ -121,16 +128,10 @@ impl Surroundings {
             parts.push(sections::ports(id, object, &self.context.endpoints));
         }
         parts.extend(sections::related(&key, &self.related.graph.around(&key)));
-        parts.extend(self.effective.sections.get(&key).cloned());
+        parts.extend(self.effective.section(&key));
         parts.extend(route.iter().flat_map(|of| traffic::sections(&of.responses)));
-        if let Some(all) = &self.events {
-            // An earlier object with the same name has another uid.
-            let is_its = |event: &&Value| {
-                let uid = &event["involvedObject"]["uid"];
-                uid.is_null() || *uid == object["metadata"]["uid"]
-            };
-            let own = all.get(&events::subject_of(id)).into_iter().flatten();
-            parts.push(sections::events(own.filter(is_its), Timestamp::now()));
+        if let Some(events) = self.events_of(id, object) {
+            parts.push(sections::events(events.into_iter(), Timestamp::now()));
         }
         if let Some(spec) = self.served.spec(&key) {
             parts.push(output::yaml(&json!({"served spec": spec}))?);
@@ -139,5 +140,21 @@ impl Surroundings {
             parts.push(output::yaml(&json!({"spec": spec}))?);
         }
         Ok(parts.join("\n"))
+    }
+
+    fn problems(&self, id: &Id, object: &Value) -> Vec<String> {
+        let others = defects(&object["status"]).into_iter().skip(1);
+        let first = self.context.problem(id, object).into_iter();
+        first.chain(others.map(|defect| defect.message)).collect()
+    }
+
+    fn events_of(&self, id: &Id, object: &Value) -> Option<Vec<&Value>> {
+        // An earlier object with the same name has another uid.
+        let is_its = |event: &&Value| {
+            let uid = &event["involvedObject"]["uid"];
+            uid.is_null() || *uid == object["metadata"]["uid"]
+        };
+        let own = self.events.as_ref()?.get(&events::subject_of(id));
+        Some(own.into_iter().flatten().filter(is_its).collect())
     }
 }

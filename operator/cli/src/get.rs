@@ -31,7 +31,7 @@ pub(crate) struct Get {
     output: Option<Output>,
     /// After listing, print the objects that change
     #[arg(short, long)]
-    watch: bool,
+    pub(crate) watch: bool,
     /// Omit the headings of tables
     #[arg(long)]
     no_headers: bool,

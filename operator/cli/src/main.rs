@@ -66,6 +66,7 @@ mod translate;
 mod unverified_tls;
 mod up;
 mod usage;
+mod version;
 mod versions;
 mod wait;
 mod write;
@@ -93,6 +94,10 @@ struct Flags {
 
     #[command(subcommand)]
     command: Command,
+
+    /// The value of `-n`, if the command has that flag.
+    #[arg(skip)]
+    namespace: Option<String>,
 }
 
 fn main() -> ExitCode {
@@ -143,7 +148,10 @@ fn parse(arguments: Vec<std::ffi::OsString>) -> Result<Flags, clap::Error> {
     let arguments = habits::with_namespace_after_command(&program, arguments);
     let matches = program.try_get_matches_from_mut(&arguments);
     let matches = matches.map_err(|error| habits::with_equivalent(&program, &arguments, error))?;
-    Flags::from_arg_matches(&matches)
+    Ok(Flags {
+        namespace: namespace::named_in(&matches),
+        ..Flags::from_arg_matches(&matches)?
+    })
 }
 
 async fn run(flags: Flags) -> anyhow::Result<()> {
@@ -161,20 +169,15 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         Command::Restore {
             file,
             dry_run: true,
+            output,
             ..
         } => {
-            print(&backup::verify(file)?);
+            print(&backup::verify(file, *output)?);
             return Ok(());
         }
         Command::Completion { shell } => {
             print(&completion::script(*shell, Flags::command()));
             return Ok(());
-        }
-        Command::Version { client } => {
-            print(concat!("client     ", env!("CARGO_PKG_VERSION"), "\n"));
-            if *client {
-                return Ok(());
-            }
         }
         _ => {}
     }
@@ -203,14 +206,19 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
     if let Command::Console(console) = &flags.command {
         return Box::pin(console.run(&finder)).await;
     }
-    let client = Client::find(&finder).await.inspect_err(|_| {
-        if !up::stopped_runs().is_empty() {
-            terminal::report(&terminal::line(
-                "note:",
-                "the `shardway up` of this directory has stopped",
-            ));
-        }
-    })?;
+    if let Command::Version { client, output } = flags.command {
+        return Box::pin(version::version((!client).then(|| find(&finder)), output)).await;
+    }
+    let client = find(&finder).await?;
+    // Beside a writing command, `-A` is a confirmation, and does not override `-n`.
+    let is_overridden = flags.all_namespaces && flags.command.writing().is_none();
+    if let Some(name) = &flags.namespace
+        && flags.command.needs_existing_namespace()
+        && !is_overridden
+    {
+        let may_ask_operator = !matches!(flags.command, Command::Get(_));
+        Box::pin(namespace::ensure_exists(&client, name, may_ask_operator)).await?;
+    }
     match flags.command.writing() {
         Some(writing) => {
             let consent = Consent::announce(&client, &finder, writing, flags.all_namespaces).await;
@@ -220,6 +228,17 @@ async fn run(flags: Flags) -> anyhow::Result<()> {
         }
         None => Box::pin(inspect(flags.command, &client)).await,
     }
+}
+
+async fn find(finder: &Finder) -> anyhow::Result<Client> {
+    Client::find(finder).await.inspect_err(|_| {
+        if !up::stopped_runs().is_empty() {
+            terminal::report(&terminal::line(
+                "note:",
+                "the `shardway up` of this directory has stopped",
+            ));
+        }
+    })
 }
 
 /// Runs the commands of [`Command::writing`].
@@ -234,18 +253,37 @@ async fn change(
         Command::Apply(apply) => return Box::pin(apply.run(client, consent)).await,
         Command::Switch(switch) => return Box::pin(switch.run(client, consent)).await,
         Command::Drain {
-            shard, undo: true, ..
-        } => moves::undo_drain(client, consent, shard).await?,
-        Command::Drain { shard, timeout, .. } => {
-            moves::drain(client, consent, shard, timeout).await?
+            shard,
+            undo: true,
+            output,
+            ..
+        } => moves::undo_drain(client, consent, shard, output).await?,
+        Command::Drain {
+            shard,
+            timeout,
+            output,
+            ..
+        } => moves::drain(client, consent, shard, timeout, output).await?,
+        Command::Rebalance {
+            pool,
+            dry_run,
+            output,
+            ..
+        } => moves::rebalance(client, consent, pool.as_deref(), dry_run, output).await?,
+        Command::Restore { file, output, .. } => {
+            Box::pin(backup::restore(client, consent, &file, output)).await?
         }
-        Command::Rebalance { pool, dry_run, .. } => {
-            moves::rebalance(client, consent, pool.as_deref(), dry_run).await?
-        }
-        Command::Restore { file, .. } => Box::pin(backup::restore(client, consent, &file)).await?,
         Command::Recover {
-            dry_run, timeout, ..
-        } => Box::pin(recover::recover(client, finder, consent, dry_run, timeout)).await?,
+            dry_run,
+            timeout,
+            output,
+            ..
+        } => {
+            Box::pin(recover::recover(
+                client, finder, consent, dry_run, timeout, output,
+            ))
+            .await?
+        }
         other => unreachable!("{other:?} does not write"),
     };
     print(&text);
@@ -272,10 +310,8 @@ async fn inspect(command: Command, client: &Client) -> anyhow::Result<()> {
             rollout::rollout(client, namespace.name(), output).await?
         }
         Command::Logs(logs) => return Box::pin(logs.run(client)).await,
-        Command::Describe(selection) => Box::pin(describe::describe(client, &selection)).await?,
-        Command::Version { .. } => {
-            let info: serde_json::Value = client.json("/api/v1/info").await?;
-            format!("operator   {}\n", objects::text(&info["version"]))
+        Command::Describe { selection, output } => {
+            Box::pin(describe::describe(client, &selection, output)).await?
         }
         Command::Explain(explain) => {
             let site = async |name: &str, port| up::browser_site(client, name, port).await;
@@ -283,9 +319,10 @@ async fn inspect(command: Command, client: &Client) -> anyhow::Result<()> {
         }
         Command::Revisions {
             last,
+            all,
             namespace,
             output,
-        } => revisions::revisions(client, last, namespace.name(), output).await?,
+        } => revisions::revisions(client, last, all, namespace.name(), output).await?,
         Command::Shards {
             shard: None,
             output,
@@ -302,7 +339,9 @@ async fn inspect(command: Command, client: &Client) -> anyhow::Result<()> {
             let name = namespace.select(client, name).await?;
             placement::placement(client, name.as_deref(), output).await?
         }
-        Command::Backup { file } => return Box::pin(backup::backup(client, &file)).await,
+        Command::Backup { file, output } => {
+            return Box::pin(backup::backup(client, &file, output)).await;
+        }
         Command::Usage(arguments) => usage::usage(client, arguments).await?,
         Command::Slo {
             name,
@@ -316,9 +355,10 @@ async fn inspect(command: Command, client: &Client) -> anyhow::Result<()> {
             once,
             tenants,
             namespace,
+            output,
         } => {
             let tenant = namespace.tenant(client).await?;
-            top::top(client, once, tenants, tenant.as_deref()).await?
+            top::top(client, once, tenants, tenant.as_deref(), output).await?
         }
         other => unreachable!("{other:?} writes, or needs no operator"),
     };

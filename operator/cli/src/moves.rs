@@ -13,6 +13,7 @@ use crate::client::Client;
 use crate::cluster::Pods;
 use crate::consent::{Consent, Reach};
 use crate::objects::list;
+use crate::output::Output;
 use crate::placement;
 use crate::table::{or_none, render};
 
@@ -34,6 +35,7 @@ pub(crate) async fn drain(
     consent: &Consent,
     shard: u32,
     timeout: Duration,
+    output: Output,
 ) -> anyhow::Result<String> {
     let placement = placement::read(client, None).await?;
     if placement::pool_of(&placement, shard).is_none() {
@@ -75,9 +77,10 @@ pub(crate) async fn drain(
     loop {
         let left = placement::read(client, None).await?.gateways_on(shard);
         if left == 0 {
-            return Ok(format!(
-                "shard-{shard} is drained: {} Gateways have moved. `shardway drain {shard} --undo` uses it again\n",
-                placement.gateways_on(shard)
+            let moved = placement.gateways_on(shard);
+            let fields = json!({"shard": shard, "drained": true, "movedGateways": moved});
+            return output.render(&fields, || format!(
+                "shard-{shard} is drained: {moved} Gateways have moved. `shardway drain {shard} --undo` uses it again\n"
             ));
         }
         if begun.elapsed() > timeout {
@@ -94,6 +97,7 @@ pub(crate) async fn undo_drain(
     client: &Client,
     consent: &Consent,
     shard: u32,
+    output: Output,
 ) -> anyhow::Result<String> {
     // The main pool needs no leader for this.
     let name = if ShardId(shard).pool() == PoolNumber::MAIN {
@@ -115,7 +119,10 @@ pub(crate) async fn undo_drain(
         |spec| json!({"drainedShards": drained_except(spec, shard)}),
     )
     .await?;
-    Ok(format!("shard-{shard} can serve Gateways again\n"))
+    let fields = json!({"shard": shard, "drained": false, "movedGateways": 0});
+    output.render(&fields, || {
+        format!("shard-{shard} can serve Gateways again\n")
+    })
 }
 
 /// Shows the moves of a rebalance, and starts it unless this is a dry run. `only` names a pool.
@@ -124,6 +131,7 @@ pub(crate) async fn rebalance(
     consent: &Consent,
     only: Option<&str>,
     is_dry_run: bool,
+    output: Output,
 ) -> anyhow::Result<String> {
     let mut pools = placement::read(client, None).await?.pools;
     let mut moves: Vec<Move> = client.json("/api/v1/rebalance").await?;
@@ -135,8 +143,11 @@ pub(crate) async fn rebalance(
         moves.retain(|step| step.pool == only);
     }
     pools.retain(|pool| moves.iter().any(|step| step.pool == pool.name));
+    let fields = json!({"moves": moves, "started": !is_dry_run && !moves.is_empty()});
     if moves.is_empty() {
-        return Ok("the shards are balanced; no tenant needs to move\n".to_owned());
+        return output.render(&fields, || {
+            "the shards are balanced; no tenant needs to move\n".to_owned()
+        });
     }
     let rows = moves.iter().map(|step| {
         vec![
@@ -152,7 +163,7 @@ pub(crate) async fn rebalance(
         &rows.collect::<Vec<_>>(),
     );
     if is_dry_run {
-        return Ok(format!("{table}\ndry run: nothing has moved\n"));
+        return output.render(&fields, || format!("{table}\ndry run: nothing has moved\n"));
     }
     let first = pools.first().and_then(additional_name);
     let pods = pods(client, first, "change the number in spec.rebalance").await?;
@@ -168,9 +179,11 @@ pub(crate) async fn rebalance(
         )
         .await?;
     }
-    Ok(format!(
-        "{table}\nthe rebalance has started; `shardway placement TENANT` shows its progress\n"
-    ))
+    output.render(&fields, || {
+        format!(
+            "{table}\nthe rebalance has started; `shardway placement TENANT` shows its progress\n"
+        )
+    })
 }
 
 fn pool_of(placement: &Placement, shard: u32) -> anyhow::Result<&PoolPlacement> {

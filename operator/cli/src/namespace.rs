@@ -1,7 +1,10 @@
 //! The flag `-n` of commands that show all namespaces by default.
 
+mod existence;
+
 use operator_objects::manifest::is_dns_subdomain;
 
+pub(crate) use self::existence::{ensure_exists, named_in};
 use crate::client::Client;
 use crate::store::Store;
 use crate::tenancy::tenants_in;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::client::{Client, Endpoint, Finder};
 use crate::consent::{Consent, Reach};
-use crate::terminal::print;
+use crate::output::Output;
 
 const INFO: &str = "/api/v1/info";
 
@@ -18,6 +18,7 @@ pub(crate) async fn recover(
     consent: &Consent,
     dry_run: bool,
     timeout: Duration,
+    output: Output,
 ) -> anyhow::Result<String> {
     let (survivor, before) = survivor(client).await?;
     let plan = format!(
@@ -25,26 +26,35 @@ pub(crate) async fn recover(
         before["revision"],
         survivor.place()
     );
+    let finish = |result: &str, text: &str| {
+        let replica = survivor.place();
+        let fields = json!({"result": result, "revision": before["revision"], "replica": replica});
+        output.render(&fields, || format!("{text}\n"))
+    };
     if dry_run {
         // A replica of 0.2.0, whose highest level is 3, cannot check.
         if before["formatLevel"]["highest"].as_u64() > Some(3) {
             survivor.act("/api/v1/check-recovery", Vec::new()).await?;
         }
-        return Ok(format!("would recover {plan}\n"));
+        return finish("dryRun", &format!("would recover {plan}"));
     }
     consent
         .confirm(Reach::AllTenants(&format!("recovering {plan}")))
         .await?;
     survivor.act("/api/v1/recover", Vec::new()).await?;
-    print(&format!(
-        "recovering {plan}; the other replicas will set their data aside\n"
+    output.progress(&format!(
+        "recovering {plan}; the other replicas will set their data aside"
     ));
     let after = tokio::time::timeout(timeout, next_leader(finder)).await;
     let after = after.context("there is still no leader; see `shardway logs`")?;
-    Ok(match after["epoch"] == before["epoch"] {
-        true => "the majority has come back; nothing was changed\n".into(),
-        false => "recovered: changes arrive again\n".into(),
-    })
+    if after["epoch"] == before["epoch"] {
+        finish(
+            "unchanged",
+            "the majority has come back; nothing was changed",
+        )
+    } else {
+        finish("recovered", "recovered: changes arrive again")
+    }
 }
 
 async fn survivor(client: &Client) -> anyhow::Result<(Endpoint, Value)> {

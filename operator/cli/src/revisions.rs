@@ -8,15 +8,18 @@ use crate::output::Output;
 use crate::table::{or_none, render};
 
 /// The newest revisions, or the newest ones that have changed an object or a Gateway of a namespace.
+/// An older operator always includes its bookkeeping.
 pub(crate) async fn revisions(
     client: &Client,
     last: usize,
+    has_bookkeeping: bool,
     namespace: Option<&str>,
     output: Output,
 ) -> anyhow::Result<String> {
+    let path = format!("/api/v1/revisions?changes={}", !has_bookkeeping);
     let path = match namespace {
-        Some(_) => "/api/v1/revisions".to_owned(),
-        None => format!("/api/v1/revisions?last={last}"),
+        Some(_) => path,
+        None => format!("{path}&last={last}"),
     };
     let mut records: Vec<Value> = client.json(&path).await?;
     if let Some(namespace) = namespace {

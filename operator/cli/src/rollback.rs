@@ -15,6 +15,7 @@ use operator_objects::{Document, manifest};
 use serde_json::json;
 
 use self::subject::Subject;
+pub(crate) use self::subject::route as parse_route;
 use crate::client::Client;
 use crate::consent::{Consent, Reach, Yes};
 use crate::output::Output;

@@ -70,6 +70,21 @@ impl Endpoints {
         })
     }
 
+    /// The endpoints of each port. `None` for another kind, and if the user must not list them.
+    pub(crate) fn json(&self, service: &Id) -> Option<Vec<Vec<Value>>> {
+        let ports = self
+            .by_service
+            .get(service)
+            .filter(|_| self.refusals.is_empty())?;
+        let fields = |endpoint: &Endpoint| serde_json::json!({"address": endpoint.address, "ready": !endpoint.is_unready});
+        Some(
+            ports
+                .iter()
+                .map(|port| port.iter().map(fields).collect())
+                .collect(),
+        )
+    }
+
     /// The first `max` endpoints of a port, or of all ports, as a cell of a table.
     pub(crate) fn text(&self, service: &Id, port: Option<usize>, max: usize) -> String {
         let ports = self

@@ -93,6 +93,30 @@ fn cells(requests: u64, objective: &Objective) -> [String; 3] {
             total => format!("{:.3}%", good(total)),
         },
         format!("{}%", objective.objective_percent),
-        format!("{:.0}%", 100.0 * objective.remaining),
+        // The JSON has the overdraft, which can be thousands of percent.
+        if objective.remaining < 0.0 {
+            "used up".to_owned()
+        } else {
+            format!("{:.0}%", 100.0 * objective.remaining)
+        },
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_overdrawn_budget_is_used_up() {
+        let left = [1.0, 0.25, -0.001, -20.2].map(|remaining| {
+            let objective = Objective {
+                objective_percent: 99.9,
+                bad: 1,
+                remaining,
+            };
+            let [.., left] = cells(10, &objective);
+            left
+        });
+        assert_eq!(left, ["100%", "25%", "used up", "used up"]);
+    }
 }

@@ -3,23 +3,27 @@
 mod cluster;
 mod folder;
 mod goal;
+mod receipt;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail, ensure};
 use api::Kind;
+use api_admin::ObjectRef;
 use operator_status::verdict::Verdict;
+use serde_json::{Value, json};
 
 use self::cluster::Watches;
 use self::folder::Folder;
 use self::goal::{Goal, Goals, Observation};
+pub(crate) use self::receipt::Receipts;
 use crate::client::Client;
 use crate::output::Output;
 use crate::query::{Id, Objects};
 use crate::selection::{Selection, Targets};
 use crate::store::{Follower, Store, serves_ingresses};
-use crate::terminal::{line, one_line, report};
+use crate::terminal::{line, one_line, print, report};
 
 /// Time for one check, also beyond the timeout. As in kubectl, `--timeout=0` checks once.
 const CHECK_TIMEOUT_MIN: Duration = Duration::from_secs(2);
@@ -43,6 +47,8 @@ pub(crate) struct Wait {
     /// Time for all objects, for example 30s or 2m
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = duration)]
     timeout: Duration,
+    #[command(flatten)]
+    output: Output,
 }
 
 /// The objects that have neither reached their goals nor failed.
@@ -50,6 +56,8 @@ struct Waiting<'w> {
     goals: Goals<'w>,
     objects: BTreeMap<Id, Pending>,
     failures: Vec<(Id, String)>,
+    /// The JSON of the objects that have reached their goals.
+    met: Vec<Value>,
     output: Output,
     /// Whether an Ingress of another controller is no failure, because it is only one of the selected objects.
     skips_other_classes: bool,
@@ -108,12 +116,15 @@ impl Wait {
             .await?;
         }
         let mut waiting = Waiting::new(goals, ids, targets.are_of_files)?;
+        waiting.output = self.output;
         waiting.run(client, listed, end).await;
+        print(&self.output.render(&waiting.json(), String::new)?);
         waiting.finish()
     }
 }
 
-/// Waits for objects that a command has just written. It skips those without conditions.
+/// Waits for objects that a command has just written. [`Receipts`] waits for those without
+/// conditions.
 pub(crate) async fn until_served(
     client: &Client,
     mut ids: Vec<Id>,
@@ -240,6 +251,7 @@ impl<'w> Waiting<'w> {
             unconfirmed: None,
             objects: ids.into_iter().map(|id| (id, Pending::default())).collect(),
             failures: Vec::new(),
+            met: Vec::new(),
             output: Output::default(),
         })
     }
@@ -335,6 +347,8 @@ impl<'w> Waiting<'w> {
                 }
                 _ => {
                     self.output.progress(&format!("{id} {message}"));
+                    let object = ObjectRef::from(&id.key());
+                    self.met.push(json!({"object": object, "met": true, "message": message, "warnings": problems}));
                     for problem in problems {
                         report(&line("warning:", &format!("{id}: {problem}")));
                     }
@@ -363,6 +377,20 @@ impl<'w> Waiting<'w> {
         if let more @ 1.. = self.objects.len().saturating_sub(EXPLAINED_MAX) {
             report(&line("note:", &format!("waiting for {more} more")));
         }
+    }
+
+    fn json(&self) -> Value {
+        let failed = self.failures.iter().map(|(id, reason)| (id, reason));
+        let late = self
+            .objects
+            .iter()
+            .map(|(id, pending)| (id, &pending.reason));
+        let unmet = failed.chain(late).map(|(id, reason)| {
+            let object = ObjectRef::from(&id.key());
+            json!({"object": object, "met": false, "message": reason, "warnings": []})
+        });
+        let objects: Vec<Value> = self.met.iter().cloned().chain(unmet).collect();
+        json!({"objects": objects})
     }
 
     fn finish(self) -> anyhow::Result<()> {

@@ -4,10 +4,11 @@ mod cluster;
 mod folder;
 mod leftovers;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
-use api::Kind;
+use api::{Kind, ObjectKey};
 use api_admin::installation::Info;
 use operator_objects::Document;
 
@@ -66,6 +67,24 @@ impl Writer {
             Target::Folder(folder) => folder.edited(documents).map(drop),
         };
         checked.context("nothing was changed")
+    }
+
+    /// The versions by which the operator knows the written objects, and perhaps others.
+    pub(crate) async fn versions(
+        &self,
+        client: &Client,
+    ) -> anyhow::Result<BTreeMap<ObjectKey, String>> {
+        Ok(match &self.0 {
+            Target::Cluster(server) => server.written_versions(),
+            Target::Folder(_) => {
+                // Of two definitions, the operator uses the first.
+                let documents = crate::store::documents(client).await?.into_iter().rev();
+                let hash = operator_source::content_hash;
+                documents
+                    .map(|document| (document.key(), hash(&document.object)))
+                    .collect()
+            }
+        })
     }
 
     /// After an error, some of the objects may have been written.

@@ -34,9 +34,15 @@ fn a_script_gets_the_target_on_standard_error_and_no_question() {
             String::from_utf8(output.stdout).unwrap(),
             "applied objects: 1\n"
         );
+        // This cluster has no operator.
         assert_eq!(
             String::from_utf8(output.stderr).unwrap(),
-            format!("target: context {context} ({})\n", place.server)
+            format!(
+                "target: context {context} ({})\n\
+                 warning: it is not known whether shards serve ConfigMap default/map: \
+                 list the operator's pods in all namespaces (--system-namespace selects one): not found\n",
+                place.server
+            )
         );
     }
     for command in [

@@ -55,7 +55,8 @@ fn a_habit_from_kubectl_or_curl_gets_its_equivalent() {
             "use `shardway wait KIND/NAME",
         ),
         ("delete httproute shop", 2, "use kubectl or the console"),
-        ("logs -n shardway-system", 2, "--system-namespace selects"),
+        ("shards -n shardway-system", 2, "--system-namespace selects"),
+        ("logs operator -n default", 1, "--system-namespace selects"),
         (
             "explain httproute.spec.rules",
             1,

@@ -23,25 +23,32 @@ const REQUESTS_MAX: usize = 8;
 #[derive(Debug, Default)]
 pub(super) struct Effective {
     /// For each object that is served.
-    pub(super) sections: BTreeMap<ObjectKey, String>,
+    pub(super) rows: BTreeMap<ObjectKey, Vec<Row>>,
     /// Why there are none.
     pub(super) note: Option<String>,
 }
 
-type Row = Vec<String>;
+/// The field, where it applies, its source and its value.
+type Row = [String; 4];
 
 impl Effective {
+    pub(super) fn section(&self, key: &ObjectKey) -> Option<String> {
+        let rows = self.rows.get(key)?.iter().map(|row| row.to_vec());
+        Some(section(
+            "effective fields",
+            &["FIELD", "FOR", "FROM", "VALUE"],
+            rows,
+        ))
+    }
+
     /// Cost: the entries of each Gateway that serves one of the objects.
     pub(super) async fn read(store: &Store<'_>, objects: &Objects) -> anyhow::Result<Self> {
         let gateways = gateways(store, objects).await?;
         // A tenant can describe its objects without the right to reach the operator.
-        Ok(match sections(store.client, &gateways, objects).await {
-            Ok(sections) => Self {
-                sections,
-                note: None,
-            },
+        Ok(match rows(store.client, &gateways, objects).await {
+            Ok(rows) => Self { rows, note: None },
             Err(error) => Self {
-                sections: BTreeMap::new(),
+                rows: BTreeMap::new(),
                 note: Some(format!(
                     "the effective fields of policies are not shown: {error:#}"
                 )),
@@ -79,11 +86,11 @@ async fn gateways(store: &Store<'_>, objects: &Objects) -> anyhow::Result<BTreeS
         .collect())
 }
 
-async fn sections(
+async fn rows(
     client: &Client,
     gateways: &BTreeSet<GatewayKey>,
     objects: &Objects,
-) -> anyhow::Result<BTreeMap<ObjectKey, String>> {
+) -> anyhow::Result<BTreeMap<ObjectKey, Vec<Row>>> {
     let served = served(client, gateways, &objects.keys().map(Id::key).collect()).await?;
     let used = Vec::from_iter(objects.iter().map(|(id, object)| {
         let mut backends = served
@@ -98,7 +105,7 @@ async fn sections(
         used.iter().flat_map(|(_, keys)| keys.clone()).collect(),
     )
     .await?;
-    let sections = used.into_iter().filter_map(|(key, backends)| {
+    let rows = used.into_iter().filter_map(|(key, backends)| {
         let own = served.get(&key);
         let fields = own.into_iter().flat_map(EffectiveConfig::fields);
         let mut all = Vec::from_iter(fields.map(|(field, scope)| row(field, scope)));
@@ -107,11 +114,9 @@ async fn sections(
                 .iter()
                 .flat_map(|backend| of_backends[backend].clone()),
         );
-        let headings = ["FIELD", "FOR", "FROM", "VALUE"];
-        (own.is_some() || !all.is_empty())
-            .then(|| (key, section("effective fields", &headings, all.into_iter())))
+        (own.is_some() || !all.is_empty()).then_some((key, all))
     });
-    Ok(sections.collect())
+    Ok(rows.collect())
 }
 
 async fn served(
@@ -137,10 +142,10 @@ async fn served(
 }
 
 fn row(field: &Field, scope: String) -> Row {
-    vec![
+    [
         field.name.into(),
         scope,
         field.source(),
-        field.value.clone(),
+        field.written().to_owned(),
     ]
 }

@@ -42,6 +42,10 @@ impl Served {
         Ok(Self { records, specs })
     }
 
+    pub(super) fn record(&self, key: &ObjectKey) -> Option<&VersionRecord> {
+        self.records.get(key)
+    }
+
     /// Returns the objects with the references that get requests.
     pub(super) fn objects(
         &self,

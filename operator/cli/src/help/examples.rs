@@ -21,6 +21,8 @@ const EXAMPLES: &[(&str, &str, &str)] = &[
     ("wait",       "Wait for all Gateways",                                             "shardway wait gateway --all -A --for condition=Programmed"),
     ("logs",       "Follow the operator",                                               "shardway logs operator --follow"),
     ("logs",       "Show the last ten minutes of a shard",                              "shardway logs shard-1 --since 10m"),
+    ("logs",       "Follow the requests of a route",                                    "shardway logs --route team-a/shop --follow"),
+    ("logs",       "Export the recent requests of a tenant",                            "shardway logs --tenant acme --since 10m -o json"),
     ("check",      "Fail for errors and warnings",                                      "shardway check manifests/ --strict"),
     ("check",      "Check the output of a chart",                                       "helm template ./chart | shardway check -"),
     ("survey",     "Write the values for the cluster of the current context",           "shardway survey > values.yaml"),

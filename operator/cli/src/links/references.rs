@@ -22,7 +22,8 @@ pub(crate) struct Link {
     pub(crate) problem: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) enum LinkType {
     Class,
     Parent,

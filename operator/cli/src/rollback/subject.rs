@@ -133,7 +133,7 @@ fn gateway(text: &str) -> anyhow::Result<ObjectKey> {
     key(Kind::Gateway, namespace, name)
 }
 
-fn route(text: &str) -> anyhow::Result<ObjectKey> {
+pub(crate) fn route(text: &str) -> anyhow::Result<ObjectKey> {
     match Vec::from_iter(text.split('/'))[..] {
         [namespace, name] => key(Kind::HttpRoute, namespace, name),
         [kind, namespace, name] => {

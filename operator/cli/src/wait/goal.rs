@@ -22,7 +22,7 @@ pub(super) enum Goal {
 }
 
 /// All goals of a command. Without any, an object must be in effect and have no mistake.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Goals<'g>(&'g [Goal]);
 
 /// The state of an object at one time.

@@ -1,9 +1,10 @@
 //! Creates, applies and deletes objects of any kind, with the rights of the user.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
-use api::Kind;
+use api::{Kind, ObjectKey};
 use futures::{StreamExt, stream};
 use operator_objects::Document;
 use operator_write::{Cause, Collection, Refusal, Run, Write};
@@ -25,6 +26,8 @@ pub(super) struct ApiServer {
     verb: Verb,
     /// The APIResourceList at each path of a version.
     versions: BTreeMap<String, Value>,
+    /// The `metadata.resourceVersion` of each written object.
+    written: RefCell<BTreeMap<ObjectKey, String>>,
 }
 
 impl ApiServer {
@@ -33,7 +36,12 @@ impl ApiServer {
             cluster,
             verb,
             versions: BTreeMap::new(),
+            written: RefCell::default(),
         }
+    }
+
+    pub(super) fn written_versions(&self) -> BTreeMap<ObjectKey, String> {
+        self.written.borrow().clone()
     }
 
     pub(super) async fn check(&mut self, documents: &[Document]) -> anyhow::Result<()> {
@@ -106,6 +114,10 @@ impl ApiServer {
             .request(&document.name, write, run);
         let request = request.context("metadata.name is missing or invalid")?;
         let stored = self.cluster.send(request).await?;
+        if !is_dry_run {
+            let version = text(&stored["metadata"]["resourceVersion"]);
+            self.written.borrow_mut().insert(document.key(), version);
+        }
         // Each write has a dry run before it, so the user reads this once.
         if is_dry_run && matches!(verb, Verb::Apply { .. }) {
             let fields = leftovers(object, &stored).join(", ");

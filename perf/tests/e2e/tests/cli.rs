@@ -3,7 +3,9 @@
 mod api_server;
 mod cluster;
 mod folder;
+mod json;
 mod large;
+mod logs;
 mod namespaces;
 mod writing;
 
@@ -103,7 +105,7 @@ fn objects_are_selected_and_printed_as_in_kubectl() {
             "gateway/api\n",
         ),
         ("get gateway team-a/web -o name", "gateway/web\n"),
-        ("get gateway -n nowhere", ""),
+        ("get gateway -n default", ""),
     ] {
         assert_eq!(run(&up, line).as_deref(), Ok(expected), "{line}");
     }
@@ -177,8 +179,8 @@ fn messages_and_colours_are_those_of_a_command_line_tool() {
         ))
     };
     assert_eq!(
-        output("", "get gateway -n nix"),
-        "No resources found in nix namespace.\n0\n"
+        output("", "get gateway -n default"),
+        "No resources found in default namespace.\n0\n"
     );
     let mistake = output("RUST_BACKTRACE=1", "get pods");
     assert!(

@@ -5,6 +5,7 @@ use std::fs;
 use perf_e2e::{Up, wait_for};
 use serde_json::Value;
 
+use super::api_server::ApiServer;
 use super::run;
 
 #[test]
@@ -37,7 +38,7 @@ fn status_and_revisions_show_only_one_namespace() {
         (newest("team-a") > newest("team-b")).then_some(())
     });
     assert_eq!(
-        (newest("team-b").is_some(), newest("nowhere")),
+        (newest("team-b").is_some(), newest("default")),
         (true, None)
     );
 }
@@ -86,4 +87,52 @@ fn a_name_can_have_its_namespace() {
     ] {
         assert!(run(&up, line).unwrap_err().contains(expected), "{line}");
     }
+}
+
+#[test]
+fn an_unknown_namespace_is_an_error_but_not_an_empty_or_a_deleted_one() {
+    const COMMANDS: [&str; 13] = [
+        "status",
+        "revisions",
+        "rollout",
+        "top",
+        "usage",
+        "get gateway",
+        "describe gateway",
+        "logs",
+        "slo",
+        "placement",
+        "diff 1",
+        "manifest gateway/web",
+        "rollback --release",
+    ];
+    let up = Up::start("quickstart");
+    let empty = "{apiVersion: v1, kind: Namespace, metadata: {name: empty}}";
+    fs::write(up.folder.join("empty.yaml"), empty).unwrap();
+    let server = ApiServer::start(&up);
+    for command in COMMANDS {
+        let line = format!("{command} -n team-x");
+        for error in [run(&up, &line), server.run(&line)].map(Result::unwrap_err) {
+            assert!(
+                error.contains("namespace team-x does not exist"),
+                "{line}: {error}"
+            );
+        }
+    }
+    for command in &COMMANDS[..8] {
+        wait_for(command, || run(&up, &format!("{command} -n empty")).ok());
+    }
+    assert_eq!(server.run("get gateway -n empty").map(drop), Ok(()));
+    assert!(
+        run(&up, "get gateway -n team-x -A")
+            .unwrap()
+            .contains("team-a")
+    );
+
+    fs::remove_file(up.folder.join("team-b.yaml")).unwrap();
+    run(&up, "wait gateway/api -n team-b --for=delete").unwrap();
+    wait_for("the deletion in the history", || {
+        let text = run(&up, "revisions -n team-b").unwrap();
+        text.contains("Gateway team-b/api").then_some(())
+    });
 }

@@ -137,3 +137,105 @@ fn apply_serves_a_new_rule_and_its_policy_in_one_revision() {
         "{revisions}"
     );
 }
+
+#[test]
+fn apply_waits_for_each_kind_without_a_status() {
+    let up = Up::start("quickstart");
+    let input = up.data.join("input.yaml");
+    let apply = |manifests: &str, timeout: &str| {
+        fs::write(&input, manifests).unwrap();
+        run(
+            &up,
+            &format!("apply -f {} --timeout {timeout}", input.display()),
+        )
+    };
+    let secret = |key: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Secret, metadata: {{name: keys, namespace: team-a}}, stringData: {{acme: example-{key}-key}}}}"
+        )
+    };
+    let service = |metadata: &str| {
+        format!(
+            "{{apiVersion: v1, kind: Service, metadata: {{name: far, {metadata}}}, spec: {{ports: [{{port: 80}}]}}}}"
+        )
+    };
+    let grant = |from: &str| {
+        format!(
+            "{{apiVersion: gateway.networking.k8s.io/v1, kind: ReferenceGrant, metadata: {{name: far, namespace: far}},
+  spec: {{from: [{{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: {from}}}], to: [{{group: '', kind: Service}}]}}}}"
+        )
+    };
+    let protected = "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: far, namespace: team-a},
+  spec: {parentRefs: [{name: web}], hostnames: [far.team-a.test], rules: [{backendRefs: [{name: far, namespace: far, port: 80}]}]}}
+---
+{apiVersion: shardway.dev/v1alpha1, kind: SecurityPolicy, metadata: {name: far, namespace: team-a}, spec: {apiKey: {secretRef: {name: keys}},
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: far}]}}";
+    let first = [
+        secret("first"),
+        service("namespace: far"),
+        grant("team-a"),
+        protected.into(),
+    ];
+    apply(&first.join("\n---\n"), "2m").unwrap();
+    let (address, port, _) = up.binding("team-a", "web", 80);
+    let status = |key: &str| {
+        up.shell(&format!(
+            "curl -s -o /dev/null -w '%{{http_code}}' -H 'Host: far.team-a.test' -H 'X-API-Key: example-{key}-key' http://{address}:{port}/"
+        ))
+    };
+    assert_eq!(status("first"), "200");
+
+    let signal = |name: &str| {
+        for shard in up.children("shard-proxy") {
+            up.shell(&format!("kill -{name} {shard}"));
+        }
+    };
+    let endpoints = format!(
+        "namespace: far, annotations: {{shardway.dev/endpoints: '{}:9'}}",
+        up.address(200)
+    );
+    for (manifest, expected) in [
+        (secret("second"), "200"),
+        // Only its metadata changes.
+        (service(&endpoints), "503"),
+        // It no longer names the namespace that loses it.
+        (grant("team-b"), "500"),
+    ] {
+        signal("STOP");
+        let unused = apply(&service("namespace: unused"), "1m");
+        // The second attempt changes nothing.
+        let paused = [(); 2].map(|()| apply(&manifest, "1s"));
+        signal("CONT");
+        for error in paused.map(Result::unwrap_err) {
+            assert!(
+                error.contains("shards did not serve"),
+                "{manifest}: {error}"
+            );
+        }
+        unused.unwrap();
+        apply(&manifest, "2m").unwrap();
+        assert_eq!(status("second"), expected, "{manifest}");
+    }
+}
+
+#[test]
+fn revisions_lists_endpoints_only_on_request() {
+    let up = Up::start("quickstart");
+    let input = up.data.join("input.yaml");
+    for host in [201, 202] {
+        let slice = format!(
+            "{{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4,
+  metadata: {{name: pods, namespace: team-a, labels: {{kubernetes.io/service-name: shop-v1}}}},
+  ports: [{{port: 9000}}], endpoints: [{{addresses: [{}]}}]}}",
+            up.address(host)
+        );
+        fs::write(&input, slice).unwrap();
+        run(&up, &format!("apply -f {}", input.display())).unwrap();
+    }
+    let newest = |flags: &str| run(&up, &format!("revisions --last 1{flags}")).unwrap();
+    assert!(newest(" --all -n team-a").contains("EndpointSlice team-a/pods"));
+    for flags in ["", " -n team-a"] {
+        let text = newest(flags);
+        assert!(text.contains("team-a/web"), "{text}");
+    }
+}
