@@ -76,7 +76,7 @@ pub struct Reach {
     /// Whether any of those has the port.
     #[n(3)]
     pub has_port: bool,
-    /// Some ports of the Gateways that lack it, each with the scheme of its URLs.
+    /// Some other ports that serve the host, each with the scheme of its URLs.
     #[n(4)]
     pub other_ports: Vec<(u16, String)>,
 }
@@ -89,7 +89,7 @@ pub struct Search {
     candidates: Vec<Candidate>,
     /// The members of shared addresses with a listener for the host on any port.
     owners: Vec<(HostRank, GatewayKey)>,
-    other_ports: BTreeSet<(u16, &'static str)>,
+    other_ports: BTreeSet<(HostUse, u16, &'static str)>,
 }
 
 #[derive(Debug)]
@@ -149,21 +149,32 @@ impl Search {
                 && [own.port, *public].contains(&port.port)
                 && protocol(*own).is_some_and(|protocol| accepts(protocol, *is_tls))
         };
-        let Some(&(own, public_port)) = ports.iter().find(is_asked) else {
-            let others = ports
-                .iter()
-                .filter_map(|(own, public)| Some((*public, scheme(protocol(*own)?))));
-            self.other_ports.extend(others);
-            return;
+        let listener_on = |port, host: &str| {
+            let ranked = on(port)
+                .filter_map(|(key, spec)| Some((rank(spec.hostname.as_deref(), host)?, key)));
+            ranked.max()
         };
-        let ranked =
-            on(own).filter_map(|(key, spec)| Some((rank(spec.hostname.as_deref(), host)?, key)));
-        let listener = ranked.max();
-        let host_use = listener.map(|(rank, key)| match (rank, self.scope) {
+        let scope = self.scope;
+        let use_by = |(rank, key): (HostRank, &ListenerKey), host: &str| match (rank, scope) {
             (1.., _) => HostUse::Named,
             (0, Scope::All) => use_by_rules(entries, key, host),
             (0, Scope::Named | Scope::Address) => HostUse::Listener,
-        });
+        };
+        let Some(&(own, public_port)) = ports.iter().find(is_asked) else {
+            let host = without_browser_suffix(host);
+            let others = ports.iter().filter_map(|(own, public)| {
+                let (protocol, host_use) =
+                    (protocol(*own)?, use_by(listener_on(*own, host)?, host));
+                let has_hosts = matches!(protocol, PortProtocol::Http | PortProtocol::Tls);
+                // Without an address, only a listener or a route ties a port to the host.
+                let serves_host = scope != Scope::All || has_hosts && host_use > HostUse::Listener;
+                serves_host.then_some((host_use, *public, scheme(protocol)))
+            });
+            self.other_ports.extend(others);
+            return;
+        };
+        let listener = listener_on(own, host);
+        let host_use = listener.map(|listener| use_by(listener, host));
         self.candidates.push(Candidate {
             reached: Reached {
                 gateway: gateway.clone(),
@@ -215,7 +226,15 @@ impl Search {
         }
         let omitted = candidates.len().saturating_sub(GATEWAYS_MAX);
         candidates.truncate(GATEWAYS_MAX);
-        let other_ports = self.other_ports.into_iter().take(OTHER_PORTS_MAX);
+        // A route for all hosts can be that of any tenant, so it counts only if none names the host.
+        let best = self.other_ports.last().map(|(host_use, ..)| *host_use);
+        let other_ports: BTreeSet<_> = self
+            .other_ports
+            .into_iter()
+            .filter(|(host_use, ..)| self.scope != Scope::All || Some(*host_use) == best)
+            .map(|(_, port, scheme)| (port, scheme))
+            .collect();
+        let other_ports = other_ports.into_iter().take(OTHER_PORTS_MAX);
         Reach {
             gateways: candidates.into_iter().map(|of| of.reached).collect(),
             omitted,
@@ -224,6 +243,13 @@ impl Search {
             other_ports: Vec::from_iter(other_ports.map(|(port, scheme)| (port, scheme.into()))),
         }
     }
+}
+
+/// The host for a URL with another port. Only the proxy of `up` for browsers removes `.localhost`
+/// from the name of a route.
+pub fn without_browser_suffix(host: &str) -> &str {
+    let name = host.strip_suffix(".localhost");
+    name.filter(|name| name.contains('.')).unwrap_or(host)
 }
 
 /// The Gateways to search for the host of a URL, from all Gateways with the addresses in their statuses. `None` for an IP address that

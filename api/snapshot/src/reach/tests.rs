@@ -114,6 +114,45 @@ fn a_name_precedes_a_route_for_all_hosts_and_that_precedes_a_listener() {
 }
 
 #[test]
+fn only_ports_that_serve_the_host_are_suggested() {
+    let mut database = gateway(None, "", &[""]).to_ops();
+    for op in &mut database {
+        if let Ok(GatewayEntry::Listener(mut spec)) = decode("entry", op.value.as_ref().unwrap()) {
+            spec.protocol = ListenerProtocol::Tcp;
+            op.value = Some(crate::encode(&GatewayEntry::Listener(spec)));
+        }
+    }
+    let gateways = [
+        (5432, database.iter().collect()),
+        (8080, gateway(None, "", &["a.test"])),
+        (8081, gateway(None, "*.b.test", &[])),
+        (8082, gateway(None, "", &[""])),
+    ];
+    for (count, scope, host, expected) in [
+        (4, Scope::All, "a.test", &[8080][..]),
+        (4, Scope::All, "a.test.localhost", &[8080]),
+        (4, Scope::All, "x.b.test", &[8081]),
+        (4, Scope::All, "c.test", &[8082]),
+        (3, Scope::All, "c.test", &[]),
+        (3, Scope::Address, "c.test", &[5432, 8080]),
+    ] {
+        let destination = Destination {
+            port: PortKey::tcp(81),
+            is_tls: false,
+            host: host.into(),
+        };
+        let mut search = Search::new(destination, scope);
+        for (port, entries) in &gateways[..count] {
+            let key = GatewayKey::new("a", &port.to_string());
+            search.add(&key, entries, vec![(PortKey::tcp(80), *port)]);
+        }
+        let suggested = search.finish().other_ports;
+        let ports: Vec<u16> = suggested.iter().map(|(port, _)| *port).collect();
+        assert_eq!(ports, expected, "{scope:?} {host}");
+    }
+}
+
+#[test]
 fn the_most_specific_member_replaces_the_gateway_with_the_address() {
     let member = || Some(Sharing::Member(GatewayKey::new("a", "0")));
     let gateways = [

@@ -172,11 +172,7 @@ fn checked(reach: Reach, question: &Question) -> anyhow::Result<Reach> {
         "no Gateway has the address {connects_to}; see `shardway get gateway`, or select one with --gateway NAMESPACE/NAME"
     );
     if !reach.has_port {
-        // Only the proxy for browsers removes this suffix from the name of a route.
-        let host = connects_to
-            .strip_suffix(".localhost")
-            .filter(|host| host.contains('.'));
-        let host = host.unwrap_or(connects_to);
+        let host = reach::without_browser_suffix(connects_to);
         let others = reach
             .other_ports
             .iter()
