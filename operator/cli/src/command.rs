@@ -265,8 +265,8 @@ mod tests {
             .get_subcommands()
             .filter(|command| !has_json(command));
         let names: Vec<&str> = without.map(clap::Command::get_name).collect();
-        // Two servers, and a script for a shell. FIXME: `switch` has a result, and needs the flag.
-        assert_eq!(names, ["up", "console", "switch", "completion"]);
+        // Two servers, and a script for a shell.
+        assert_eq!(names, ["up", "console", "completion"]);
     }
 
     #[test]

@@ -26,6 +26,7 @@ use self::target::{Change, Destination, Readiness};
 use crate::client::Client;
 use crate::cluster::{Cluster, Unreadable};
 use crate::consent::{Consent, Reach, Yes};
+use crate::output::Output;
 use crate::query::{Id, Objects, Query};
 use crate::store::{add_ingress_statuses, serves_ingresses};
 use crate::terminal::{line, one_line, print, report};
@@ -59,6 +60,8 @@ pub(crate) struct Switch {
     /// Time in which Shardway must serve the Ingresses, for example 30s or 2m
     #[arg(long, value_name = "DURATION", default_value = "3m", value_parser = wait::duration)]
     timeout: Duration,
+    #[command(flatten)]
+    output: Output,
     #[command(flatten)]
     pub(crate) yes: Yes,
 }
@@ -99,9 +102,12 @@ impl Switch {
             patch_all(cluster, &changes, false).await
         };
         let suffix = if self.dry_run { " (dry run)" } else { "" };
-        for change in &done {
-            print(&format!("{}{suffix}\n", one_line(&change.to_string())));
-        }
+        let fields: Vec<Value> = done.iter().map(|change| change.json()).collect();
+        let result = json!({"changes": fields, "dryRun": self.dry_run});
+        print(&self.output.render(&result, || {
+            let line = |change: &&Change| format!("{}{suffix}\n", one_line(&change.to_string()));
+            done.iter().map(line).collect()
+        })?);
         let failed = kept + changes.len() - done.len();
         ensure!(failed == 0, "Ingresses that were not changed: {failed}");
         if !self.dry_run && !self.finish && !done.is_empty() {

@@ -52,9 +52,18 @@ impl AdminApi {
                     .gateways
                     .iter()
                     .all(|found| naming.contains(&found.gateway));
-                (are_naming && reach.omitted == 0).then_some(reach)
+                (are_naming && reach.has_port && reach.omitted == 0).then_some(reach)
             });
-        let reach = quick.unwrap_or_else(|| self.search(&destination, scope, &gateways, &|_| true));
+        let mut reach =
+            quick.unwrap_or_else(|| self.search(&destination, scope, &gateways, &|_| true));
+        if scope == Scope::All && parameters.scope() != api_admin::Scope::All {
+            // Suggestions from rules would reveal the hosts of routes that the reader may not see.
+            let by_listeners = self.search(&destination, Scope::Address, &gateways, &|_| false);
+            reach.other_ports = by_listeners.other_ports;
+            reach
+                .other_ports
+                .retain(|(_, scheme)| scheme.starts_with("http"));
+        }
         Ok(Reply::bytes(api_snapshot::encode(&reach)))
     }
 

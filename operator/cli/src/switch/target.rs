@@ -141,6 +141,15 @@ impl Change {
     }
 }
 
+impl Change {
+    /// Its element in the output of `-o json`.
+    pub(super) fn json(&self) -> Value {
+        let addresses: Vec<&str> = self.addresses.split_terminator(',').collect();
+        let ingress = api_admin::ObjectRef::from(&self.ingress.key());
+        json!({"ingress": ingress, "hosts": self.hosts, "addresses": addresses})
+    }
+}
+
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let addresses = if self.addresses.is_empty() {
