@@ -103,7 +103,7 @@ impl Switch {
         };
         let suffix = if self.dry_run { " (dry run)" } else { "" };
         let fields: Vec<Value> = done.iter().map(|change| change.json()).collect();
-        let result = json!({"changes": fields, "dryRun": self.dry_run});
+        let result = serde_json::json!({"changes": fields, "dryRun": self.dry_run});
         print(&self.output.render(&result, || {
             let line = |change: &&Change| format!("{}{suffix}\n", one_line(&change.to_string()));
             done.iter().map(line).collect()
