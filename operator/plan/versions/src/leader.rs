@@ -85,7 +85,7 @@ impl Leader {
         if !self.holds.all().is_empty() {
             store.reset_fallbacks(|key| self.holds.contains(key), Vec::new());
         }
-        store.translate(scope)
+        store.translate(scope).into()
     }
 
     /// Adds the changed facts to a revision. Returns the objects whose statuses may have changed.

@@ -51,5 +51,6 @@ pub use operator_last_good::{Kept, KeptFacts, pending_facts};
 pub use rollbacks::{Selection, check_revision};
 pub use stages::ShardsOf;
 pub use store::Environment;
-pub use update::{ChangedTenants, Finished, FollowUp, Input, Outcome, References, Update};
+pub use store::{ChangedTenants, References};
+pub use update::{Finished, FollowUp, Input, Outcome, Update};
 pub use versions::Versions;

@@ -25,7 +25,8 @@ use operator_translate::{ServedAs, Translation};
 pub use self::environment::Environment;
 use self::specs::Specs;
 pub(crate) use self::specs::{NAMESPACE_BYTES_MAX, spec_stands_in};
-pub(crate) use self::translating::Scope;
+pub use self::translating::{ChangedTenants, References};
+pub(crate) use self::translating::{Scope, Translated};
 
 /// The objects in their served versions.
 #[derive(Debug)]

@@ -10,6 +10,7 @@ use operator_scaling::ShardReports;
 use operator_translate::Changes;
 
 use crate::stages::NewTrial;
+use crate::store::{ChangedTenants, References, Translated};
 
 /// Something that has happened to a leader. Inputs can come in any order: after objects have
 /// changed without an update, events only lead to [`FollowUp::Reconcile`], and no step is taken.
@@ -130,24 +131,6 @@ pub enum FollowUp {
     Reconcile,
 }
 
-/// The changes that can affect the facts of tenants.
-#[derive(Debug, Default)]
-pub struct ChangedTenants {
-    /// The names of the changed Tenants.
-    pub names: BTreeSet<String>,
-    /// The namespaces that have got another tenant.
-    pub moved_namespaces: BTreeSet<String>,
-}
-
-/// The changes of the Secrets and ConfigMaps that the objects refer to.
-#[derive(Debug, Default, Clone, PartialEq)]
-pub struct References {
-    /// Secrets that Gateways and ListenerSets have added.
-    pub added: BTreeSet<ObjectKey>,
-    /// Whether there can be any other change, so that all must be listed again.
-    pub has_other_changes: bool,
-}
-
 impl Update {
     /// Adds the next translation.
     pub(crate) fn append(&mut self, mut later: Self) {
@@ -160,10 +143,13 @@ impl Update {
     }
 }
 
-impl References {
-    /// Adds later changes.
-    pub fn append(&mut self, later: &mut Self) {
-        self.added.append(&mut later.added);
-        self.has_other_changes |= later.has_other_changes;
+impl From<Translated> for Update {
+    fn from(translated: Translated) -> Self {
+        Self {
+            changes: translated.changes,
+            tenants: translated.tenants,
+            fallbacks: translated.fallbacks,
+            ..Self::default()
+        }
     }
 }

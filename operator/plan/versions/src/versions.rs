@@ -16,8 +16,8 @@ use crate::context::Clock;
 use crate::leader::{HoldReport, Leader, Rehearsal};
 use crate::rollbacks::Selection;
 use crate::stages::ShardsOf;
-use crate::store::{Environment, Scope, Store, authorizers, fallbacks};
-use crate::update::{Finished, FollowUp, Input, References, Update};
+use crate::store::{Environment, References, Scope, Store, authorizers, fallbacks};
+use crate::update::{Finished, FollowUp, Input, Update};
 
 /// All objects, each in its served version. One task owns it.
 #[derive(Debug)]

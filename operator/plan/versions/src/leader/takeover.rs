@@ -29,7 +29,7 @@ impl Leader {
         self.restore(store, committed, unread);
         let is_held = |key: &ObjectKey| self.holds.contains(key);
         store.reset_fallbacks(is_held, Vec::new());
-        let mut all = store.translate_beside_unread(committed, unread, &is_held);
+        let mut all = Update::from(store.translate_beside_unread(committed, unread, &is_held));
         store.find_kept_entries(committed, unread, &is_held);
         let (released, _) =
             self.end_unsafe_versions(store, committed, &mut all, Occasion::Reconciliation);

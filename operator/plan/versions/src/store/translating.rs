@@ -8,10 +8,9 @@ use api_snapshot::{Level, RoutingSnapshot};
 use operator_index::{Dirty, Index};
 use operator_neighbourhood::Model;
 use operator_objects::Unread;
-use operator_translate::ROUTES_AT_ONCE;
+use operator_translate::{Changes, ROUTES_AT_ONCE};
 
 use super::{Store, admitted};
-use crate::update::{ChangedTenants, References, Update};
 
 /// The objects that a translation includes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,8 +26,42 @@ pub(crate) enum Scope {
     All,
 }
 
+/// What one translation has changed, before the review.
+pub(crate) struct Translated {
+    pub(crate) changes: Changes,
+    pub(crate) tenants: ChangedTenants,
+    /// Routes whose fallback may have changed.
+    pub(crate) fallbacks: BTreeSet<RouteKey>,
+}
+
+/// The changes that can affect the facts of tenants.
+#[derive(Debug, Default)]
+pub struct ChangedTenants {
+    /// The names of the changed Tenants.
+    pub names: BTreeSet<String>,
+    /// The namespaces that have got another tenant.
+    pub moved_namespaces: BTreeSet<String>,
+}
+
+/// The changes of the Secrets and ConfigMaps that the objects refer to.
+#[derive(Debug, Default, Clone, PartialEq)]
+pub struct References {
+    /// Secrets that Gateways and ListenerSets have added.
+    pub added: BTreeSet<ObjectKey>,
+    /// Whether there can be any other change, so that all must be listed again.
+    pub has_other_changes: bool,
+}
+
+impl References {
+    /// Adds later changes.
+    pub fn append(&mut self, later: &mut Self) {
+        self.added.append(&mut later.added);
+        self.has_other_changes |= later.has_other_changes;
+    }
+}
+
 impl Store {
-    pub(crate) fn translate(&mut self, scope: Scope) -> Update {
+    pub(crate) fn translate(&mut self, scope: Scope) -> Translated {
         let dirty = self.convert_ingresses(scope);
         self.translate_converted(scope, dirty)
     }
@@ -39,7 +72,7 @@ impl Store {
         committed: &RoutingSnapshot,
         unread: &Unread,
         is_held: &dyn Fn(&ObjectKey) -> bool,
-    ) -> Update {
+    ) -> Translated {
         // Only the conversion tells which Ingresses wait.
         let dirty = self.convert_ingresses(Scope::All);
         let unreadable = self.unreadable(committed, unread, is_held);
@@ -84,7 +117,7 @@ impl Store {
         &mut self,
         scope: Scope,
         (dirty, ingresses): (Dirty, BTreeSet<ObjectKey>),
-    ) -> Update {
+    ) -> Translated {
         let Model {
             index, translation, ..
         } = &mut self.model;
@@ -106,11 +139,10 @@ impl Store {
             |route| translation.falls_back(route),
             |index: &Index, route| translation.is_untranslated(index, route),
         );
-        Update {
+        Translated {
             changes,
             fallbacks,
             tenants,
-            ..Update::default()
         }
     }
 
