@@ -59,10 +59,17 @@ impl Comparer<'_> {
         difference: &Difference,
         loss: &Loss,
     ) -> Vec<&'g ObjectKey> {
+        let held_filters = group.iter();
+        let held_filters = held_filters.filter(|key| Kind::of(key) == Some(Kind::RouteFilter));
         difference.suspects(loss, group, |route| {
             let footprint = self.footprints.get(route).into_iter();
             let filters = footprint.flat_map(|footprint| footprint.of_kind(Kind::RouteFilter));
-            filters.cloned().collect()
+            // Only a route with two versions has a footprint.
+            let used = held_filters.clone().filter(|filter| {
+                let mut users = self.context.index.dependents(filter, None);
+                users.any(|user| user == *route)
+            });
+            filters.chain(used).cloned().collect()
         })
     }
 }

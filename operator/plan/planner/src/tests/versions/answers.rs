@@ -36,6 +36,41 @@ fn fates(objects: &[&str], change: &str) -> Vec<Fate> {
 }
 
 #[test]
+fn a_broken_refusal_does_not_end_the_stage_of_the_filter_of_another_route() {
+    let harmless =
+        filter("actions: [{requestHeaders: {set: [{name: X-Language, value: '${cookie.lang}'}]}}]");
+    let refusal = filter(
+        "actions: [{when: [{value: '${path}', pattern: /private.*}], respond: {statusCode: 403}}]",
+    );
+    let [refusal, guarded] = [refusal, with_filter(&route("admin", "web", "v2"))]
+        .map(|manifest| manifest.replace("name: own", "name: guard"));
+    let guarded = guarded.replace(
+        "rules: [{",
+        "rules: [{matches: [{path: {value: /private}}], ",
+    );
+    let objects = [
+        &harmless,
+        &with_filter(&shop("v1")),
+        &refusal,
+        &guarded,
+        STAGED,
+    ];
+    let mut leader = Leader::at_level(5, &objects);
+    let typos = [
+        harmless.replace("{cookie", "{cokie"),
+        refusal.replace("{path", "{pth"),
+    ];
+    let edits = typos
+        .iter()
+        .flat_map(|typo| events_of_generation(typo, Some(100)));
+    leader.receive(edits.collect());
+    let holds = leader.0.planner.versions().holds();
+    let is_held =
+        ["own", "guard"].map(|name| holds.is_held(&api::Kind::RouteFilter.object("team", name)));
+    assert_eq!(is_held, [true, false]);
+}
+
+#[test]
 fn another_source_of_the_address_changes_only_the_restrictions_that_read_it() {
     assert_eq!(fates(&[POLICY], PROXY), [Fate::Changed]);
     let csrf = POLICY.replace("clientIPs: {allow: [10.0.0.0/8]}", "csrf: {}");
