@@ -133,6 +133,8 @@ pub(crate) struct Applied {
     /// The key of the deployer.
     pub(crate) deployer: String,
     pub(crate) pruning: Pruning,
+    /// Whether the deployer applies no change until someone resumes it.
+    pub(crate) is_suspended: bool,
     /// The variables that Flux looks up in ConfigMaps and Secrets, and whether each has got a value.
     pub(crate) variables: BTreeMap<String, bool>,
 }

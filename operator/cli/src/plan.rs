@@ -12,6 +12,7 @@ mod other_files;
 mod roots;
 mod running;
 mod scripts;
+mod suspended;
 mod text;
 mod unjudged;
 mod verdict;

@@ -504,6 +504,7 @@ impl Source {
                     let applied = Applied {
                         deployer: document.key().to_string(),
                         pruning: Pruning::of(document, above),
+                        is_suspended: document.object["spec"]["suspend"] == true,
                         variables: BTreeMap::new(),
                     };
                     parts.push((

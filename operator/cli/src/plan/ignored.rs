@@ -109,6 +109,7 @@ pub(super) fn changes(
         unlisted,
     } = findings;
     messages.extend(super::leftovers::unprotected(sides));
+    messages.extend(super::suspended::unapplied(sides));
     messages.extend(followed(sides));
     messages.extend(super::roots::moved(sides));
     let variables = changed_variables(sides, &own, &related);

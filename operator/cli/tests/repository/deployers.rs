@@ -165,6 +165,31 @@ fn a_route_that_is_not_pruned_can_lose_its_policy() {
 }
 
 #[test]
+fn a_suspended_deployer_does_not_move_a_policy_with_its_route() {
+    for (spec, code, text) in [
+        ("suspend: false", 0, ""),
+        ("suspend: true", 3, "is suspended"),
+    ] {
+        let repository = Repository::new(&[
+            ("cluster/shop.yaml", &flux("shop", spec)),
+            ("cluster/gateway.yaml", GATEWAY),
+            ("cluster/route.yaml", ROUTE),
+            ("shop/policy.yaml", POLICY),
+        ]);
+        let Some(repository) = repository.with(Counterpart::Kustomize) else {
+            return;
+        };
+        let [route, policy] =
+            [ROUTE, POLICY].map(|text| text.replace("name: admin", "name: renamed"));
+        let both = [
+            ("cluster/route.yaml", &*route),
+            ("shop/policy.yaml", &policy),
+        ];
+        expect(repository.plan(&both), code, &[text]);
+    }
+}
+
+#[test]
 fn an_application_without_a_finalizer_leaves_its_routes() {
     let old = application("path: shop");
     let finalizer = "metadata: {finalizers: [resources-finalizer.argocd.argoproj.io], ";
