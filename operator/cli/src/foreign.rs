@@ -23,7 +23,7 @@ use operator_objects::{Document, Unused};
 use operator_translate::Translation;
 use serde_json::Value;
 
-pub(crate) use self::discovery::list_policies;
+pub(crate) use self::discovery::{Kinds, list_policies};
 use self::inventory::Inventory;
 use self::reach::{Reach, is_network_policy};
 use self::replacement::{is_replaced, only_tunes};
@@ -101,7 +101,11 @@ pub(crate) async fn warnings_for_installation(
 ) -> anyhow::Result<Vec<String>> {
     let mut policies = match store.client.cluster() {
         // The user may lack the permission for any list.
-        Some(cluster) => list_policies(cluster, namespace, false).await.documents,
+        Some(cluster) => {
+            list_policies(cluster, namespace, Kinds::LikelyPolicies)
+                .await
+                .documents
+        }
         None => {
             let may_exist = has_notes || namespace.is_some();
             store

@@ -108,7 +108,14 @@ impl Migrate {
                 let cluster = cluster.await?;
                 let documents = input::from_cluster(&cluster, namespace, &choice).await?;
                 if !is_proof {
-                    policies = Some(Box::pin(list_policies(&cluster, namespace, true)).await);
+                    policies = Some(
+                        Box::pin(list_policies(
+                            &cluster,
+                            namespace,
+                            crate::foreign::Kinds::All,
+                        ))
+                        .await,
+                    );
                 }
                 documents
             }

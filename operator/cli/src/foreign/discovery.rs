@@ -21,6 +21,16 @@ pub(crate) struct Policies {
     pub(crate) unread: Vec<String>,
 }
 
+/// Which kinds of other projects are listed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kinds {
+    /// Each kind, and network policies. An object of any kind can restrict requests, so a move needs all.
+    All,
+    /// The kinds of other gateways, and those whose names say that they are policies (GEP-713) or
+    /// restrictions. A cluster can have hundreds of others, which is too slow for a routine command.
+    LikelyPolicies,
+}
+
 #[derive(Debug, PartialEq)]
 struct Resource {
     group: String,
@@ -33,18 +43,18 @@ struct Resource {
 pub(crate) async fn list_policies(
     cluster: &Cluster,
     namespace: Option<&str>,
-    with_network: bool,
+    kinds: Kinds,
 ) -> Policies {
     let mut policies = Policies::default();
     let groups = async {
         let request = http::Request::get("/apis").header(http::header::ACCEPT, AGGREGATED);
         cluster.send(request.body(Vec::new())?).await
     };
-    let mut kinds = policy_kinds(&groups.await.unwrap_or_default());
-    if kinds.is_empty() {
+    let discovery = groups.await.unwrap_or_default();
+    if list(&discovery["items"]).next().is_none() {
         policies.unread.push("the kinds of the cluster".into());
     }
-    kinds.retain(|resource| with_network || !resource.kind.ends_with("NetworkPolicy"));
+    let kinds = resources(&discovery, kinds);
     let read = |resource: Resource| async move {
         let Resource {
             group,
@@ -70,21 +80,31 @@ pub(crate) async fn list_policies(
     policies
 }
 
-/// The kinds of other gateways, and those whose names say that they are policies (GEP-713) or
-/// restrictions. Each has its preferred version.
-fn policy_kinds(discovery: &Value) -> Vec<Resource> {
+impl Kinds {
+    fn contain(self, group: &str, kind: &str) -> bool {
+        let is_network_policy = kind.ends_with("NetworkPolicy");
+        let is_foreign =
+            Unused::of(group, kind) == Some(Unused::Foreign) && !group.ends_with(".k8s.io");
+        match self {
+            Self::All => is_foreign || is_network_policy,
+            Self::LikelyPolicies => {
+                let is_policy =
+                    kind.ends_with("Policy") || is_gateway_domain(group) || names_restriction(kind);
+                is_foreign && is_policy && !is_network_policy
+            }
+        }
+    }
+}
+
+/// Each has its preferred version.
+fn resources(discovery: &Value, kinds: Kinds) -> Vec<Resource> {
     let mut found: Vec<Resource> = Vec::new();
     for item in list(&discovery["items"]) {
         let group = text(&item["metadata"]["name"]);
         for version in list(&item["versions"]) {
             for resource in list(&version["resources"]) {
                 let kind = text(&resource["responseKind"]["kind"]);
-                let is_foreign = Unused::of(&group, &kind) == Some(Unused::Foreign)
-                    && !group.ends_with(".k8s.io");
-                let is_policy = kind.ends_with("Policy")
-                    || is_gateway_domain(&group)
-                    || names_restriction(&kind);
-                if (is_foreign && is_policy || kind == "NetworkPolicy")
+                if kinds.contain(&group, &kind)
                     && list(&resource["verbs"]).any(|verb| verb == "list")
                     && !found
                         .iter()
@@ -124,20 +144,17 @@ mod tests {
             group("example.com", &[("v1", &["ShieldPolicy", "Database"])]),
             group("networking.k8s.io", &[("v1", &["Ingress", "NetworkPolicy"])]),
             group("admissionregistration.k8s.io", &[("v1", &["ValidatingAdmissionPolicy"])]),
+            group("policy.networking.k8s.io", &[("v1alpha1", &["AdminNetworkPolicy"])]),
             group("shardway.dev", &[("v1alpha1", &["SecurityPolicy"])]),
         ]});
-        let found = policy_kinds(&discovery).into_iter();
-        let found: Vec<_> = found
-            .map(|resource| format!("{}/{}", resource.version, resource.kind))
-            .collect();
-        assert_eq!(
-            found,
-            [
-                "v1/Sidecar",
-                "v1alpha3/EnvoyFilter",
-                "v1/ShieldPolicy",
-                "v1/NetworkPolicy"
-            ]
-        );
+        let found = |kinds| {
+            let found = resources(&discovery, kinds).into_iter();
+            let names = found.map(|resource| format!("{}/{}", resource.version, resource.kind));
+            names.collect::<Vec<_>>().join(" ")
+        };
+        let likely = "v1/Sidecar v1alpha3/EnvoyFilter v1/ShieldPolicy";
+        assert_eq!(found(Kinds::LikelyPolicies), likely);
+        let others = "v1/Database v1/NetworkPolicy v1alpha1/AdminNetworkPolicy";
+        assert_eq!(found(Kinds::All), format!("{likely} {others}"));
     }
 }

@@ -68,7 +68,7 @@ impl Input {
         });
         let named = named.collect();
         add_config_maps(cluster, named, &mut documents).await?;
-        let policies = Box::pin(list_policies(cluster, None, true)).await;
+        let policies = Box::pin(list_policies(cluster, None, crate::foreign::Kinds::All)).await;
         if !policies.unread.is_empty() {
             decisions.problem(format!(
                 "these cannot be listed, and can restrict requests: {}; use an account that can list them",
