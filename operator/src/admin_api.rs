@@ -2,6 +2,7 @@
 
 mod changes;
 mod explain;
+mod incidents;
 mod links;
 mod parameters;
 mod paths;
@@ -34,6 +35,7 @@ use serde_json::{Value, json};
 
 use operator_pipeline::{Output, Overview, ReplicatedState};
 
+pub(crate) use self::incidents::IncidentLog;
 use self::parameters::{Parameters, Rows};
 use crate::deprecated::with_aliases;
 
@@ -50,6 +52,7 @@ pub(crate) struct AdminApi {
     pub(crate) overview: Arc<RwLock<Overview>>,
     pub(crate) records: ObjectRecords,
     pub(crate) inspector: operator_views::Inspector,
+    pub(crate) incidents: Arc<IncidentLog>,
     pub(crate) metrics: Vec<Arc<dyn Source>>,
 }
 

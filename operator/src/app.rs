@@ -218,7 +218,9 @@ impl App {
             distributor: distributor.metrics(),
             statuses: Arc::clone(&statuses),
         }));
+        let incidents = Arc::default();
         metrics.push(Arc::new(ViewMetrics {
+            incidents: Arc::clone(&incidents),
             inspector: inspector.clone(),
             overview: pipeline.overview(),
         }));
@@ -231,7 +233,7 @@ impl App {
         telemetry.export_metrics(metrics.clone());
         let handover = handover::run(Arc::clone(&node), pipeline.overview(), health.clone());
 
-        let admin_api = AdminApi {
+        let admin_api = Arc::new(AdminApi {
             health,
             sink: sink.clone(),
             info,
@@ -242,8 +244,10 @@ impl App {
             overview: pipeline.overview(),
             records,
             inspector,
+            incidents,
             metrics,
-        };
+        });
+        task::spawn_loop("incidents", Arc::clone(&admin_api).watch_problems());
 
         tracing::info!(admin = %admin_address, stream = %stream_address, privileged_below, "operator started");
         let answer = move |path: &str, query: &str| admin_api.answer(path, query);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{Budget, Health, ObjectRef, Page, Rates, RouteRow, Sample};
+use crate::{Budget, Health, ListenerResponses, ObjectRef, Page, Rates, RouteRow, Sample};
 
 /// A Gateway in a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
@@ -85,6 +85,9 @@ pub struct GatewayDetail {
     pub backends: Vec<BackendNode>,
     /// The last 5 minutes, oldest first. A new leader begins with none.
     pub history: Vec<Sample>,
+    /// For each listener of the reader with recent clients or samples: what no route has counted.
+    #[serde(default)]
+    pub responses: Vec<ListenerResponses>,
 }
 
 /// A route in the picture of a Gateway.
@@ -111,4 +114,7 @@ pub struct BackendNode {
     pub ready_endpoints: Option<usize>,
     /// All endpoints; `None` outside the reader's namespaces.
     pub endpoints: Option<usize>,
+    /// Whether many requests of one of the reader's routes fail for it.
+    #[serde(default)]
+    pub is_failing: bool,
 }

@@ -1,10 +1,10 @@
-//! Whether an object is served as its manifest says.
+//! Whether an object is served as its manifest says, and whether its clients succeed.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::ObjectRef;
 use crate::version::VersionRecord;
+use crate::{Finding, ObjectRef, ProblemCause};
 
 /// The state of the newest version of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -14,7 +14,7 @@ pub enum State {
     Live,
     /// The operator or a shard does not have it yet.
     Pending,
-    /// It is served, but a part of it has a problem.
+    /// It is served, but a part of it has a problem, or its clients have one.
     Degraded,
     /// It is not served. An earlier version may be.
     Failed,
@@ -37,6 +37,12 @@ pub struct Health {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub version: Option<Box<VersionRecord>>,
+    /// The problems that its traffic and its shards show. The response to a receipt has none.
+    #[serde(default)]
+    pub findings: Vec<Finding>,
+    /// Whether many of its clients fail, or none of its shards reports.
+    #[serde(default)]
+    pub is_failing: bool,
 }
 
 /// Why the newest version of an object is held back.
@@ -63,7 +69,7 @@ pub struct Rollout {
 }
 
 /// One line of the list of problems.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectProblem {
     /// `None` for a problem of the installation, or of a file that cannot be read.
@@ -77,6 +83,21 @@ pub struct ObjectProblem {
     /// Whether it is about the requests of the last minute. The manifest can be valid.
     #[serde(default)]
     pub is_traffic: bool,
+    /// Set for a problem of a namespace that has no object.
+    #[serde(default)]
+    pub namespace: Option<String>,
+    /// The cause that it can share with other problems.
+    #[serde(default)]
+    pub group: ProblemCause,
+}
+
+impl ObjectProblem {
+    /// The namespace whose readers see it; `None` for a problem of the installation.
+    pub fn owner(&self) -> Option<&str> {
+        let of_object = self.object.as_ref().map(|object| &object.namespace);
+        let namespace = of_object.or(self.namespace.as_ref())?;
+        (!namespace.is_empty()).then_some(namespace)
+    }
 }
 
 impl Health {
@@ -93,6 +114,8 @@ impl Health {
             rollout: None,
             hold: None,
             version: None,
+            findings: Vec::new(),
+            is_failing: false,
         }
     }
 }

@@ -19,6 +19,7 @@ mod error;
 mod explain;
 mod gateway;
 mod health;
+mod incident;
 pub mod installation;
 mod inventory;
 pub mod migration;
@@ -46,14 +47,15 @@ pub use error::{Error, ErrorCode};
 pub use explain::ExplainRequest;
 pub use gateway::{BackendNode, Certificate, GatewayDetail, GatewayRow, Listener, RouteNode};
 pub use health::{Health, Hold, ObjectProblem, Rollout, State};
+pub use incident::{Incident, ProblemCause, Runbook};
 pub use inventory::{CertificateRow, PolicyRow, ServiceRow, UsedBy};
 pub use object::ObjectRef;
 pub use page::{ListQuery, Page, SortKey};
 pub use plan::ShadowedMatch;
 pub use pool::{Pool, Replica, ShardRow, ShardState};
 pub use responses::{
-    BackendResponses, EjectedEndpoint, FailedRequest, Finding, Latency, Response, ResponseCount,
-    Responses,
+    BackendResponses, EjectedEndpoint, FailedRequest, Finding, Latency, ListenerResponses,
+    Response, ResponseCount, Responses,
 };
 pub use route::{EffectiveField, ExampleRequest, RouteBackend, RouteDetail, RouteRow, RouteRule};
 pub use scope::Scope;

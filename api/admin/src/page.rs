@@ -30,8 +30,10 @@ pub struct ListQuery {
     pub object: Option<String>,
     /// Only the Gateways, routes, changes or problems of this tenant, `tenant/NAME` or `namespace/NAME`.
     pub tenant: Option<String>,
-    /// Only objects with a problem.
+    /// Only objects with a problem, or only open incidents.
     pub failing: Option<bool>,
+    /// Of the problems, only the notes or only the errors.
+    pub notes: Option<bool>,
     /// The position of the first item; default: 0.
     pub offset: Option<usize>,
     /// The number of items; default: 50, at most 500.

@@ -1,15 +1,15 @@
-//! What the clients of a route have got, and why.
+//! What the clients of a route or a listener have got, and why.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::ObjectRef;
+use crate::{ObjectRef, ProblemCause};
 
 /// The responses of the last minute, and the last requests with errors. A new leader begins with none.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Responses {
-    /// All requests. At a limit, `counts` has fewer.
+    /// All requests or connections. At a limit, `counts` has fewer.
     pub requests: u64,
     /// `None` without requests.
     pub latency: Option<Latency>,
@@ -34,11 +34,11 @@ pub struct Latency {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct Response {
-    /// 499 if the client left before the response.
+    /// 499 if the client left before the response; 0 for a connection.
     pub status: u16,
     /// Set for a gRPC call that has not succeeded.
     pub grpc_status: Option<u8>,
-    /// The response flag, if the shard has answered or ended the request.
+    /// The response flag or the connection flag, if the shard has answered or ended it.
     pub flag: Option<String>,
     /// `NAMESPACE/NAME:PORT`; `None` if the request was not meant for a backend yet.
     pub backend: Option<String>,
@@ -86,7 +86,7 @@ pub struct EjectedEndpoint {
     pub shards: Vec<u32>,
 }
 
-/// A request with an error. It has no query, no header and no body.
+/// A request or a connection with an error. It has no query, no header and no body.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "camelCase")]
 pub struct FailedRequest {
@@ -94,9 +94,9 @@ pub struct FailedRequest {
     pub at_ms: u64,
     /// `NAMESPACE/NAME`.
     pub gateway: String,
-    /// `_OTHER` for an unusual one.
+    /// `_OTHER` for an unusual one; empty for a connection.
     pub method: String,
-    /// A segment of the path that can be a credential is `*`.
+    /// A segment of the path that can be a credential is `*`. A connection has `tls`, `tcp` or `udp`, its server name and its port.
     pub url: String,
     /// The client IP, as policies see it.
     pub client: String,
@@ -106,10 +106,23 @@ pub struct FailedRequest {
     pub response: Response,
     /// The policy that has refused it. Outside the reader's namespaces, its namespace and name are empty.
     pub policy: Option<ObjectRef>,
+    /// The error that has ended a connection.
+    #[serde(default)]
+    pub error: Option<String>,
+}
+
+/// The clients of a listener that have reached no route, and its TLS handshakes.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+pub struct ListenerResponses {
+    /// As in [`Listener`](crate::Listener); `None` for the clients whose host has no listener, or is not known.
+    pub listener: Option<String>,
+    /// What they have got.
+    pub responses: Responses,
 }
 
 /// A reason why requests do not get what the manifests intend.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "camelCase")]
 pub struct Finding {
     /// What happens, and why.
     pub cause: String,
@@ -119,6 +132,12 @@ pub struct Finding {
     pub object: Option<ObjectRef>,
     /// One of the requests.
     pub request: Option<FailedRequest>,
+    /// Whether it can be harmless, as slow responses or requests for an unknown host can.
+    #[serde(default)]
+    pub is_warning: bool,
+    /// The cause that it can share with other objects.
+    #[serde(default)]
+    pub group: ProblemCause,
 }
 
 impl std::fmt::Display for Finding {

@@ -1,11 +1,11 @@
-//! What the clients of routes have got, from a shard to the leader. It is only displayed, and never committed.
+//! What the clients of routes and listeners have got, from a shard to the leader. It is only displayed, and never committed.
 
 mod latencies;
 mod slots;
 
 use std::net::IpAddr;
 
-use api::{BackendKey, ObjectKey};
+use api::{BackendKey, GatewayKey, ListenerKey, ObjectKey, RouteKey};
 use minicbor::{Decode, Encode};
 
 pub use self::latencies::Latencies;
@@ -25,6 +25,24 @@ pub struct RouteResponses {
     pub ejected: Vec<(BackendKey, String)>,
 }
 
+/// Clients with one outcome that no HTTP rule has counted: requests that have ended before a rule was
+/// chosen, TLS handshakes, failed connections, and the connections of TCP, TLS and UDP routes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ListenerCount {
+    /// The Gateway, or its part.
+    #[n(0)]
+    pub gateway: GatewayKey,
+    /// `None` if no listener has the host, or if the host is not known.
+    #[n(1)]
+    pub listener: Option<ListenerKey>,
+    /// Set for a connection that has reached a TCPRoute, TLSRoute or UDPRoute.
+    #[n(2)]
+    pub route: Option<RouteKey>,
+    /// What the clients got.
+    #[n(3)]
+    pub count: ResponseCount,
+}
+
 /// The responses with one outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ResponseCount {
@@ -39,10 +57,10 @@ pub struct ResponseCount {
     pub samples: Vec<Sample>,
 }
 
-/// The end of a request.
+/// The end of a request or a connection.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Outcome {
-    /// 499 if the client left before the response.
+    /// 499 if the client left before the response; [`Outcome::CONNECTION`] for a connection.
     #[n(0)]
     pub status: u16,
     /// Set for a gRPC call that has not succeeded.
@@ -57,12 +75,36 @@ pub struct Outcome {
     /// `None` if the request was not meant for a backend yet.
     #[n(4)]
     pub backend: Option<BackendKey>,
+    /// Only a [`ListenerCount`] has it.
+    #[n(5)]
+    pub unknown_host: Option<UnknownHost>,
+}
+
+/// Why no route has the host of a request, or the server name of a handshake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+#[cbor(index_only)]
+pub enum UnknownHost {
+    /// The client has named no host, or an IP address, as scanners and probes do.
+    #[n(0)]
+    Unnamed,
+    /// The listener has no rule for this name, whatever the path.
+    #[n(1)]
+    Unrouted,
 }
 
 impl Outcome {
+    /// The status of a connection. Its flag is a connection flag.
+    pub const CONNECTION: u16 = 0;
+
+    /// Whether it is the outcome of a connection, and not of a request.
+    pub fn is_connection(&self) -> bool {
+        self.status == Self::CONNECTION
+    }
+
     /// Whether the client did not get what it asked for.
     pub fn is_error(&self) -> bool {
-        self.status >= 400 || self.is_failure || self.grpc_status.is_some()
+        let is_refused = self.status >= 400 || self.is_connection() && self.flag.is_some();
+        is_refused || self.is_failure || self.grpc_status.is_some()
     }
 }
 
@@ -72,7 +114,7 @@ pub struct Sample {
     /// Its end, in milliseconds since the Unix epoch.
     #[n(0)]
     pub at_ms: u64,
-    /// `_OTHER` for an unusual one.
+    /// `_OTHER` for an unusual one; empty for a connection.
     #[n(1)]
     pub method: String,
     /// Scheme, host, port and path. The path lacks the parts that can be credentials.
@@ -87,4 +129,7 @@ pub struct Sample {
     /// The policy that has refused it.
     #[n(5)]
     pub policy: Option<ObjectKey>,
+    /// The error that has ended a connection. It can quote the client's certificate.
+    #[n(6)]
+    pub error: Option<String>,
 }

@@ -102,6 +102,9 @@ pub struct RequestBatch {
     /// What the clients of `routes` have got.
     #[cbor(n(4), default, skip_if = "Vec::is_empty")]
     pub responses: Vec<crate::responses::RouteResponses>,
+    /// What the other clients have got. Their Gateways need not be in `gateways`.
+    #[cbor(n(5), default, skip_if = "Vec::is_empty")]
+    pub listeners: Vec<crate::responses::ListenerCount>,
 }
 
 /// The requests of a Gateway within the window of its error budget, from which a new leader continues. Shards do not get it.

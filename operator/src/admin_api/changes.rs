@@ -15,6 +15,26 @@ impl AdminApi {
         has_installation: bool,
         query: &ListQuery,
     ) -> Page<Change> {
+        let mut page = query.page(self.listed_changes(scope, has_installation, query));
+        self.add_files(page.items.iter_mut());
+        page
+    }
+
+    /// In a folder, names the file of each changed object.
+    pub(super) fn add_files<'a>(&self, changes: impl Iterator<Item = &'a mut Change>) {
+        for changed in changes.flat_map(|change| &mut change.objects) {
+            let record = changed.object.key().and_then(|key| self.records.get(&key));
+            changed.file = record.map(|record| record.file);
+        }
+    }
+
+    /// All changes that a query selects, without their files.
+    pub(super) fn listed_changes(
+        &self,
+        scope: &Scope,
+        has_installation: bool,
+        query: &ListQuery,
+    ) -> Vec<Change> {
         let scope = query.narrow(scope);
         let search = Search::new(query.q.as_deref());
         // The right to list routes does not reveal which Secrets or Tenants exist.
@@ -78,12 +98,7 @@ impl AdminApi {
             query.gateway.as_deref().is_none_or(is_of)
                 && search.matches_text(|| change.objects.iter().map(text).collect())
         });
-        let mut page = query.page(selected);
-        for changed in page.items.iter_mut().flat_map(|change| &mut change.objects) {
-            let record = changed.object.key().and_then(|key| self.records.get(&key));
-            changed.file = record.map(|record| record.file);
-        }
-        page
+        selected.collect()
     }
 }
 

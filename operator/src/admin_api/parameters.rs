@@ -60,6 +60,7 @@ impl Parameters {
             object: text("object"),
             tenant: text("tenant"),
             failing: self.value("failing", "true or false")?,
+            notes: self.value("notes", "true or false")?,
             offset: self.value("offset", "a number")?,
             limit: self.value("limit", "a number")?,
             sort: self.value("sort", "name, requests, errors, expiry or endpoints")?,

@@ -6,12 +6,15 @@ use std::time::Duration;
 use api::ObjectKey;
 use api::condition::types;
 use api_admin::installation::Problem;
-use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, Scope};
+use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, ProblemCause, Runbook, Scope};
+use api_snapshot::responses::{SlotLimits, Slots};
 use api_snapshot::usage::IssuerFailure;
 use operator_pipeline::Overview;
 use operator_pipeline::handover;
-use operator_status::Statuses;
-use operator_views::{Search, issuer_finding};
+use operator_status::{Defect, Statuses};
+use operator_views::{
+    Audience, Busy, Search, cut_off_cause, defect_cause, issuer_finding, manifest_cause,
+};
 
 use super::AdminApi;
 
@@ -19,8 +22,21 @@ use super::AdminApi;
 const BEHIND_AFTER: Duration = Duration::from_secs(10);
 /// Largest number of problems of objects that are listed.
 const DEFECTS_MAX: usize = 100;
-/// Items from which a page of problems is taken. A line at the end counts the others.
-const LISTED_MAX: usize = 10_000;
+/// For the defects from which a page of problems is taken, by namespace, so that the mistakes of one
+/// hide no other completely. A line at the end counts the rest.
+const LISTED: SlotLimits = SlotLimits {
+    reserved: 4,
+    per_owner_max: 10_000,
+    total_max: 10_000,
+};
+
+/// The result of [`AdminApi::inspected_problems`].
+#[derive(Default)]
+pub(super) struct Inspected {
+    /// Routes without a parent.
+    orphans: Vec<ObjectProblem>,
+    others: Vec<ObjectProblem>,
+}
 
 impl AdminApi {
     /// Problems of the installation first, then those of manifests and objects. Cost: O(size of the statuses).
@@ -30,7 +46,10 @@ impl AdminApi {
             error: true,
             identity: None,
         };
-        let mut problems = Vec::from_iter(self.installation_problems().map(error));
+        let mut problems = Vec::from_iter(
+            self.installation_problems()
+                .map(|(_, message)| error(message)),
+        );
         let of_api_server = self.api_server_problems();
         let overview = self.overview.read();
         problems.extend(
@@ -46,7 +65,7 @@ impl AdminApi {
         );
         let statuses = self.statuses.read();
         let defects =
-            defects(&overview, &statuses).map(|(object, message)| (object, message.clone()));
+            defects(&overview, &statuses).map(|(object, defect)| (object, defect.message.clone()));
         problems.extend(some_of_each_namespace(defects).into_iter().map(error));
         let replaced = some_of_each_namespace(
             statuses
@@ -80,32 +99,69 @@ impl AdminApi {
         query: &ListQuery,
     ) -> Page<ObjectProblem> {
         let scope = query.narrow(scope);
-        let has_installation = has_installation && scope == Scope::All;
-        let of = |object: Option<&ObjectKey>, message: &str, error| ObjectProblem {
+        // The other problems matter most when the pipeline is busy.
+        let inspected = self.inspected_problems(&scope, Audience::Reader);
+        let inspected = inspected.and_then(|mut inspected| {
+            let now = super::views::now();
+            let notes = self.inspector.expiring_certificates(&scope, now)?;
+            inspected.others.extend(notes);
+            Ok(inspected)
+        });
+        let inspected = inspected.unwrap_or_else(|_| Inspected {
+            orphans: Vec::new(),
+            others: vec![note(
+                "the operator is busy, so failing requests and routes without a Gateway are not listed",
+            )],
+        });
+        let search = Search::new(query.q.as_deref());
+        let (mut all, omitted) = self.listed_problems(&scope, has_installation, &search, inspected);
+        all.extend((omitted > 0).then(|| ObjectProblem {
+            error: true,
+            ..note(&format!(
+                "{omitted} more problems; search, or select a namespace"
+            ))
+        }));
+        all.retain(|problem| {
+            query
+                .notes
+                .is_none_or(|wants_notes| wants_notes != problem.error)
+        });
+        query.page(all)
+    }
+
+    /// The problems that only the pipeline's task can find.
+    pub(super) fn inspected_problems(
+        &self,
+        scope: &Scope,
+        audience: Audience,
+    ) -> Result<Inspected, Busy> {
+        let orphans = self.inspector.orphans(scope)?;
+        let mut others = self.inspector.traffic_problems(scope, audience)?;
+        others.extend(
+            self.inspector
+                .issuer_problems(scope, self.issuer_failures())?,
+        );
+        Ok(Inspected { orphans, others })
+    }
+
+    /// The problems of a scope that match a search, and the number of further ones.
+    pub(super) fn listed_problems(
+        &self,
+        scope: &Scope,
+        has_installation: bool,
+        search: &Search,
+        inspected: Inspected,
+    ) -> (Vec<ObjectProblem>, usize) {
+        let has_installation = has_installation && *scope == Scope::All;
+        let error = |object: Option<&ObjectKey>, message: &str, group| ObjectProblem {
             object: object.map(ObjectRef::from),
-            location: None,
-            message: message.to_owned(),
-            error,
-            is_traffic: false,
+            error: true,
+            group,
+            ..note(message)
         };
         let installation = self.installation_problems().filter(|_| has_installation);
-        let mut all = Vec::from_iter(installation.map(|message| of(None, &message, true)));
-        // The other problems matter most when the pipeline is busy.
-        let inspected = self.inspector.orphans(&scope).and_then(|orphans| {
-            let others = [
-                self.inspector.traffic_problems(&scope)?,
-                self.inspector
-                    .issuer_problems(&scope, self.issuer_failures())?,
-                self.inspector
-                    .expiring_certificates(&scope, super::views::now())?,
-            ];
-            Ok((orphans, others.concat()))
-        });
-        let (mut orphans, of_traffic_and_certificates) = inspected.unwrap_or_else(|_| {
-            let note = "the operator is busy, so failing requests and routes without a Gateway are not listed";
-            (vec![of(None, note, false)], Vec::new())
-        });
-        all.extend(of_traffic_and_certificates);
+        let installation = installation.map(|(group, message)| error(None, &message, group));
+        let mut all: Vec<_> = installation.chain(inspected.others).collect();
         let of_api_server = self.api_server_problems();
         let (overview, statuses) = (self.overview.read(), self.statuses.read());
         let is_visible = |object: Option<&ObjectKey>| {
@@ -117,52 +173,40 @@ impl AdminApi {
             .iter()
             .chain(&of_api_server)
             .filter(|problem| is_visible(problem.object.as_ref()));
-        all.extend(manifests.map(|problem| ObjectProblem {
-            location: problem.origin.as_ref().map(ToString::to_string),
-            ..of(problem.object.as_ref(), &problem.message, problem.is_error)
+        all.extend(manifests.map(|problem| {
+            let object = problem.object.as_ref();
+            let group = manifest_cause(object.map_or("", |object| &object.namespace));
+            ObjectProblem {
+                location: problem.origin.as_ref().map(ToString::to_string),
+                error: problem.is_error,
+                ..error(object, &problem.message, group)
+            }
         }));
         // A folder reports them itself, with their lines.
         let reported = BTreeSet::from_iter(all.iter().filter_map(|problem| problem.object.clone()));
-        orphans.retain(|orphan| {
-            orphan
-                .object
-                .as_ref()
-                .is_none_or(|of| !reported.contains(of))
+        let orphans = inspected.orphans.into_iter().filter(|orphan| {
+            let object = orphan.object.as_ref();
+            object.is_none_or(|object| !reported.contains(object))
         });
-        let search = Search::new(query.q.as_deref());
-        let text = |object: Option<String>, message: &str| {
-            format!("{} {message}", object.unwrap_or_default())
-        };
-        let mut defects = defects(&overview, &statuses).filter(|(object, message)| {
+        let defects = defects(&overview, &statuses).filter(|(object, defect)| {
             is_visible(Some(object))
-                && search.matches_text(|| text(Some(object.to_string()), message))
+                && search.matches_text(|| format!("{object} {}", defect.message))
         });
-        all.extend(
-            defects
-                .by_ref()
-                .take(LISTED_MAX)
-                .map(|(object, message)| of(Some(object), message, true)),
-        );
-        let omitted = defects.count();
-        all.extend(
-            orphans
-                .into_iter()
-                .chain(limit_notes(&overview, &scope).map(|note| of(None, &note, false))),
-        );
+        let (mut slots, mut omitted) = (Slots::new(LISTED), 0);
+        for (object, defect) in defects {
+            if slots.take(&object.namespace) {
+                let group = defect_cause(&object.namespace, defect);
+                all.push(error(Some(object), &defect.message, group));
+            } else {
+                omitted += 1;
+            }
+        }
+        all.extend(orphans.chain(limit_notes(&overview, scope).map(|text| note(&text))));
         drop((overview, statuses));
-        all.retain(|of| {
-            search.matches_text(|| text(of.object.as_ref().map(ToString::to_string), &of.message))
-        });
+        all.retain(|problem| matches(search, problem));
         // An outage must not push a configuration error off the page, on which the exit code of `status -n` depends.
         all.sort_by_key(|problem| (!problem.error, problem.is_traffic));
-        all.extend((omitted > 0).then(|| {
-            of(
-                None,
-                &format!("{omitted} more problems; search, or select a namespace"),
-                true,
-            )
-        }));
-        query.page(all)
+        (all, omitted)
     }
 
     /// For each namespace, one recent call to an issuer that has failed.
@@ -186,16 +230,29 @@ impl AdminApi {
         note.into_iter().chain(self.sink.problems()).collect()
     }
 
-    fn installation_problems(&self) -> impl Iterator<Item = String> + use<> {
+    fn installation_problems(&self) -> impl Iterator<Item = (ProblemCause, String)> + use<> {
         let pools = self.pools();
-        let shortages: Vec<String> = pools
+        let shortages = pools
             .iter()
-            .flat_map(operator_pipeline::PoolOverview::shortages)
-            .collect();
-        self.replica_problems()
+            .flat_map(operator_pipeline::PoolOverview::shortages);
+        let platform = |title, runbook| ProblemCause::of_platform(title, title, runbook);
+        let groups = [
+            (
+                platform(
+                    "Changes are at risk, or do not reach the shards",
+                    Runbook::RolloutStuck,
+                ),
+                self.replica_problems(),
+            ),
+            (cut_off_cause(), self.shard_problems()),
+            (
+                platform("Tenants lack capacity", Runbook::LackOfCapacity),
+                shortages.collect(),
+            ),
+        ];
+        groups
             .into_iter()
-            .chain(self.shard_problems())
-            .chain(shortages)
+            .flat_map(|(cause, messages)| std::iter::repeat(cause).zip(messages))
     }
 
     /// Why changes do not reach the shards, or will not after one more failure.
@@ -235,11 +292,25 @@ impl AdminApi {
     }
 }
 
+fn note(message: &str) -> ObjectProblem {
+    ObjectProblem {
+        message: message.to_owned(),
+        ..ObjectProblem::default()
+    }
+}
+
+pub(super) fn matches(search: &Search, problem: &ObjectProblem) -> bool {
+    search.matches_text(|| {
+        let object = problem.object.as_ref().map(ToString::to_string);
+        format!("{} {}", object.unwrap_or_default(), problem.message)
+    })
+}
+
 /// The problems in the statuses, without those that the problem of a manifest reports.
 fn defects<'a>(
     overview: &'a Overview,
     statuses: &'a Statuses,
-) -> impl Iterator<Item = (&'a ObjectKey, &'a String)> {
+) -> impl Iterator<Item = (&'a ObjectKey, &'a Defect)> {
     let errors = overview.problems.iter().filter(|problem| problem.is_error);
     let reported = BTreeSet::from_iter(errors.filter_map(|problem| problem.object.as_ref()));
     statuses.failing().flat_map(move |(object, defects)| {
@@ -248,7 +319,7 @@ fn defects<'a>(
         let defects = defects
             .iter()
             .filter(move |defect| !is_reported || defect.condition != types::ACCEPTED);
-        defects.map(move |defect| (object, &defect.message))
+        defects.map(move |defect| (object, defect))
     })
 }
 

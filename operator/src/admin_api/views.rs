@@ -133,6 +133,7 @@ impl AdminApi {
             ["object-problems"] => {
                 json(&self.object_problems(&of_tenant()?, has_installation()?, &query()?))
             }
+            ["incidents"] => json(&self.incidents(&of_tenant()?, has_installation()?, &query()?)),
             ["choices", namespace] => found(inspector.choices(scope, namespace))?,
             ["namespaces"] => json(&inspector.namespaces().map_err(busy)?),
             ["tenants"] => {

@@ -8,6 +8,7 @@ pub(crate) mod cause;
 pub(crate) mod config;
 pub(crate) mod destination;
 pub(crate) mod hop_events;
+pub(crate) mod listener_counts;
 pub(crate) mod log_pause;
 pub(crate) mod policy_events;
 pub(crate) mod quic_events;

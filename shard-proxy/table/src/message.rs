@@ -3,6 +3,7 @@
 //! The functions are `#[inline]`, so that the proxy compiles them with its request path, also without link-time optimisation.
 
 mod cause;
+mod connection_cause;
 pub mod filters;
 pub mod header_change;
 pub mod headers;
@@ -13,3 +14,4 @@ pub mod target;
 pub mod upgrade;
 
 pub use cause::Cause;
+pub use connection_cause::ConnectionCause;

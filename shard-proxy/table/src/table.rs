@@ -465,6 +465,12 @@ impl<B> SubTable<B> {
         }
     }
 
+    /// Whether a listener has an HTTP rule for this host, whatever its path.
+    pub fn has_rule_for(&self, listener: &ListenerKey, host: &str) -> bool {
+        let ownership = self.ownership(listener);
+        self.0.routes.serves(listener, host, ownership)
+    }
+
     /// Whether a policy of this Gateway refuses its requests because it is invalid.
     pub fn has_invalid_policy(&self) -> bool {
         self.0.policies.invalid > 0

@@ -35,13 +35,22 @@ impl Latencies {
         self.0.iter().map(|(_, count)| u64::from(*count)).sum()
     }
 
+    /// Counts one response.
+    pub fn record(&mut self, latency: Duration) {
+        self.add_to_bucket(Self::bucket(latency) as u8, 1);
+    }
+
+    fn add_to_bucket(&mut self, bucket: u8, count: u32) {
+        match self.0.binary_search_by_key(&bucket, |(own, _)| *own) {
+            Ok(at) => self.0[at].1 = self.0[at].1.saturating_add(count),
+            Err(at) => self.0.insert(at, (bucket, count)),
+        }
+    }
+
     /// Adds the latencies of another histogram.
     pub fn add(&mut self, other: &Self) {
         for (bucket, count) in &other.0 {
-            match self.0.binary_search_by_key(bucket, |(own, _)| *own) {
-                Ok(at) => self.0[at].1 = self.0[at].1.saturating_add(*count),
-                Err(at) => self.0.insert(at, (*bucket, *count)),
-            }
+            self.add_to_bucket(*bucket, *count);
         }
     }
 

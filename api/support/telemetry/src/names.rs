@@ -86,6 +86,8 @@ metrics! {
         "Unix time at which the CA of operators and shards expires.";
     VIEWS_REFUSED = "shardway_views_refused", "shardway.views.refused", "{request}",
         "Requests for a view of the console that got 503, because the pipeline was busy for 3 s.";
+    INCIDENT_PROBLEMS_OMITTED = "shardway_incident_problems_omitted", "shardway.incident.problems.omitted", "{problem}",
+        "Problems that no incident lists, because their namespace or the installation had too many open ones. Each observation counts them again.";
     ROUTES_WITHOUT_RATES = "shardway_route_rates_omitted", "shardway.route.rates.omitted", "{report}",
         "Counts of routes that the leader dropped, because it already had the rates of 20,000 routes, or too many kinds of responses of their tenant. The console shows no rate or fewer responses for such a route.";
     CONSOLE_REQUESTS = "shardway_console_requests", "shardway.console.requests", "{request}",
@@ -165,7 +167,7 @@ metrics! {
     ISSUER_STALE = "shardway_proxy_issuer_stale_seconds", "shardway.proxy.issuer.stale", "s",
         "Time since the last good response of an issuer whose last fetch failed, by policy_namespace. Its last keys stay in use.";
     RESPONSES_OMITTED = "shardway_proxy_route_responses_omitted", "shardway.proxy.route.responses.omitted", "{response}",
-        "Responses that the page of their route does not show by status, because their tenant had too many combinations of rule, backend and status in 5 s.";
+        "Responses and connections that the page of their route or Gateway does not show by status, because their tenant had too many combinations of rule or listener, backend and status in 5 s.";
     UPSTREAM_EJECTIONS = "shardway_proxy_upstream_ejections", "shardway.proxy.upstream.ejections", "{ejection}",
         "Endpoints ejected by outlier detection, by cause: connect, response, check (a health check of a BackendPolicy).";
     UPSTREAM_ENDPOINTS_EJECTED = "shardway_proxy_upstream_endpoints_ejected", "shardway.proxy.upstream.endpoints.ejected", "{endpoint}",

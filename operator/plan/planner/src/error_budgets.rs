@@ -8,7 +8,7 @@ use api_snapshot::slo::{DEFAULT_LATENCY_MS, RequestCounts, Sli};
 use api_snapshot::{Fact, FactKey, RoutingSnapshot, decode};
 use operator_scaling::ShardReports;
 use operator_slo::{
-    DAY_SECONDS, ErrorBudget, Ledger, Objectives, RecentRequests, RecentResponses, Report,
+    DAY_SECONDS, ErrorBudget, Ledger, Objectives, RecentRequests, RecentResponses, Report, Subject,
     WINDOW_DAYS,
 };
 use operator_translate::TenantSettings;
@@ -22,9 +22,11 @@ impl Planner {
     pub fn count_requests(&mut self, now: Timestamp, reports: &ShardReports) {
         self.tenancy.recent_requests.advance(now);
         let index = self.versions.index();
-        self.tenancy
-            .recent_responses
-            .advance(now, |route| index.has_listed_route(route));
+        let exists = |subject: &Subject| match subject {
+            Subject::Route(route) => index.has_listed_route(route),
+            Subject::Listener(gateway, _) => index.gateway(&gateway.whole()).is_some(),
+        };
+        self.tenancy.recent_responses.advance(now, exists);
         for (shard, report) in reports {
             if let Some(batch) = &report.requests {
                 self.tenancy.ledger.add(now, *shard, batch);
@@ -41,7 +43,7 @@ impl Planner {
         &self.tenancy.recent_requests
     }
 
-    /// What the clients of routes have got.
+    /// What the clients of routes and listeners have got.
     pub fn recent_responses(&self) -> &RecentResponses {
         &self.tenancy.recent_responses
     }

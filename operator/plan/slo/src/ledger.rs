@@ -153,6 +153,7 @@ mod tests {
                 routes: Vec::new(),
                 of_guests: Vec::new(),
                 responses: Vec::new(),
+                listeners: Vec::new(),
             },
         );
         assert_eq!(
@@ -183,6 +184,7 @@ mod tests {
                 routes: Vec::new(),
                 of_guests: Vec::new(),
                 responses: Vec::new(),
+                listeners: Vec::new(),
                 gateways: vec![(
                     key.clone(),
                     RequestCounts {

@@ -244,6 +244,7 @@ mod tests {
                 let batch = RequestBatch {
                     of_guests: Vec::new(),
                     responses: Vec::new(),
+                    listeners: Vec::new(),
                     id: second as u64 / every,
                     gateways: vec![(GatewayKey::new("a", "web"), counts)],
                     routes: vec![(0, RouteKey::http("a", "shop"), counts)],
@@ -294,6 +295,7 @@ mod tests {
         let batch = RequestBatch {
             of_guests: Vec::new(),
             responses: Vec::new(),
+            listeners: Vec::new(),
             id: 9,
             gateways: vec![(GatewayKey::new("a", "web"), RequestCounts::default())],
             routes: (0..ROUTES_MAX).map(route).collect(),

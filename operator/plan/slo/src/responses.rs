@@ -1,12 +1,13 @@
-//! The responses of routes in the last minute, and their last requests with errors. They are displayed, and never committed.
+//! The responses of routes and listeners in the last minute, and their last requests with errors. They are displayed, and never committed.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::RangeInclusive;
 
-use api::{BackendKey, GatewayKey, RouteKey, ShardId, TenantId, Timestamp};
-use api_snapshot::responses::{
-    Latencies, Outcome, ResponseCount, RouteResponses, Sample, SlotLimits, Slots,
+use api::{
+    BackendKey, GatewayKey, ListenerKey, ListenerOwner, RouteKey, ShardId, TenantId, Timestamp,
 };
-use api_snapshot::slo::RequestBatch;
+use api_snapshot::responses::{Latencies, Outcome, ResponseCount, Sample, SlotLimits, Slots};
+use api_snapshot::slo::{RequestBatch, RequestCounts};
 
 /// Counts are added and forgotten in periods of this many seconds.
 const PERIOD_SECS: i64 = 10;
@@ -29,12 +30,23 @@ const SAMPLE_SLOTS: SlotLimits = SlotLimits {
 /// Samples with one route and outcome, so that frequent errors do not displace rare ones.
 const EQUAL_SAMPLES_MAX: usize = 5;
 
-/// The recent responses of each route. It is empty on a follower.
+/// What responses are counted for.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    /// A route of any kind, as [`RouteKey::listed`].
+    Route(RouteKey),
+    /// The clients of a Gateway, or of its part, that have reached no route. It has no listener if
+    /// none has their host, or if their host is not known.
+    Listener(GatewayKey, Option<ListenerKey>),
+}
+
+/// The recent responses of each subject. It is empty on a follower.
 #[derive(Debug)]
 pub struct RecentResponses {
     now: i64,
-    /// By [`RouteKey::listed`].
-    routes: BTreeMap<RouteKey, RouteWindow>,
+    subjects: BTreeMap<Subject, Series>,
+    /// The requests and served tunnels of each Gateway, with which the errors of its listeners are compared.
+    gateways: BTreeMap<GatewayKey, Periods<u64>>,
     outcome_slots: Slots<(TenantId, bool)>,
     /// The oldest first.
     samples: BTreeMap<TenantId, VecDeque<KeptSample>>,
@@ -42,11 +54,11 @@ pub struct RecentResponses {
     omitted: u64,
 }
 
-/// A request with an error.
+/// A request or a connection with an error.
 #[derive(Debug, Clone)]
 pub struct KeptSample {
-    /// As [`RouteKey::listed`].
-    pub route: RouteKey,
+    /// Where it has ended.
+    pub subject: Subject,
     /// The Gateway that has got it.
     pub gateway: GatewayKey,
     /// What the client got.
@@ -56,11 +68,15 @@ pub struct KeptSample {
     received_at: i64,
 }
 
-/// The last minute of one route.
+/// The responses of one subject in some time.
 #[derive(Debug, Default)]
-pub struct LastMinute {
-    /// All requests. At a limit, `outcomes` has fewer.
+pub struct Window {
+    /// All requests or connections. At a limit, `outcomes` has fewer.
     pub requests: u64,
+    /// The requests of a route that were slower than the objective of their tenant.
+    pub slow: u64,
+    /// For a listener: all requests and served tunnels of its Gateway.
+    pub gateway_requests: u64,
     /// Each outcome once.
     pub outcomes: Vec<(Outcome, Latencies)>,
     /// Each endpoint with the shards that have ejected it.
@@ -71,19 +87,47 @@ pub struct LastMinute {
 type Periods<T> = VecDeque<(i64, T)>;
 
 #[derive(Debug)]
-struct RouteWindow {
+struct Series {
     tenant: TenantId,
-    requests: Periods<u64>,
+    requests: Periods<RequestCounts>,
     outcomes: BTreeMap<Outcome, Periods<Latencies>>,
     /// From the last batch of each shard that had the route, with the time of that batch.
     ejected: BTreeMap<ShardId, (i64, Vec<(BackendKey, String)>)>,
+}
+
+/// The part of a batch that is about one subject.
+struct Report<'a> {
+    subject: Subject,
+    gateway: &'a GatewayKey,
+    requests: RequestCounts,
+    counts: &'a [ResponseCount],
+    ejected: &'a [(BackendKey, String)],
+}
+
+impl Subject {
+    /// Creates the subject of a route. All routes of an Ingress have the same one.
+    pub fn route(key: &RouteKey) -> Self {
+        Self::Route(key.listed().into_owned())
+    }
+
+    /// The namespace of its route, or of the object with its listener.
+    pub fn namespace(&self) -> &str {
+        match self {
+            Self::Route(route) => &route.namespace,
+            Self::Listener(gateway, listener) => match listener.as_ref().map(|key| &key.owner) {
+                Some(ListenerOwner::ListenerSet(set)) => &set.namespace,
+                Some(ListenerOwner::Gateway) | None => &gateway.namespace,
+            },
+        }
+    }
 }
 
 impl Default for RecentResponses {
     fn default() -> Self {
         Self {
             now: 0,
-            routes: BTreeMap::new(),
+            subjects: BTreeMap::new(),
+            gateways: BTreeMap::new(),
             outcome_slots: Slots::new(OUTCOME_SLOTS),
             samples: BTreeMap::new(),
             sample_slots: Slots::new(SAMPLE_SLOTS),
@@ -93,35 +137,39 @@ impl Default for RecentResponses {
 }
 
 impl RecentResponses {
-    /// Sets the time, and forgets old responses and those of deleted routes. Call it each second. Cost: O(all) once in each period.
-    pub fn advance(&mut self, now: Timestamp, exists: impl Fn(&RouteKey) -> bool) {
+    /// Sets the time, and forgets old responses and those of deleted objects. Call it each second. Cost: O(all) once in each period.
+    pub fn advance(&mut self, now: Timestamp, exists: impl Fn(&Subject) -> bool) {
         let before = std::mem::replace(&mut self.now, now.0);
         if now.0 / PERIOD_SECS == before / PERIOD_SECS {
             return;
         }
         // The upper ends matter if the clock was set back.
         let periods = (now.0 - WINDOW_SECS) / PERIOD_SECS + 1..=now.0 / PERIOD_SECS;
-        self.routes.retain(|key, route| {
-            let exists = exists(key);
-            route.requests.retain(|(at, _)| periods.contains(at));
-            route
+        self.subjects.retain(|subject, series| {
+            let exists = exists(subject);
+            series.requests.retain(|(at, _)| periods.contains(at));
+            series
                 .ejected
                 .retain(|_, (at, _)| periods.contains(&(*at / PERIOD_SECS)));
-            route.outcomes.retain(|outcome, all| {
+            series.outcomes.retain(|outcome, all| {
                 all.retain(|(at, _)| exists && periods.contains(at));
                 if all.is_empty() {
-                    let owner = (route.tenant.clone(), outcome.is_error());
+                    let owner = (series.tenant.clone(), outcome.is_error());
                     self.outcome_slots.release(&owner);
                 }
                 !all.is_empty()
             });
-            !route.outcomes.is_empty()
+            !series.outcomes.is_empty()
+        });
+        self.gateways.retain(|_, requests| {
+            requests.retain(|(at, _)| periods.contains(at));
+            !requests.is_empty()
         });
         self.samples.retain(|tenant, samples| {
             let before = samples.len();
             samples.retain(|sample| {
                 (now.0 - SAMPLE_RETENTION_SECS..=now.0).contains(&sample.received_at)
-                    && exists(&sample.route)
+                    && exists(&sample.subject)
             });
             (samples.len()..before).for_each(|_| self.sample_slots.release(tenant));
             !samples.is_empty()
@@ -135,25 +183,48 @@ impl RecentResponses {
         batch: &RequestBatch,
         tenant_of: impl Fn(&str) -> TenantId,
     ) {
-        for responses in &batch.responses {
-            let Some((position, route, requests)) = batch.routes.get(usize::from(responses.route))
-            else {
-                continue;
-            };
-            let Some((gateway, _)) = batch.gateways.get(usize::from(*position)) else {
-                continue;
-            };
-            let (route, tenant) = (route.listed(), tenant_of(&route.namespace));
-            self.add_counts(shard, &route, &tenant, requests.total, responses);
-            for ResponseCount {
-                outcome, samples, ..
-            } in &responses.counts
-            {
-                for request in samples {
+        let requests = batch.gateways.iter();
+        let requests = requests.map(|(gateway, requests)| (gateway, requests.total));
+        let tunnels = batch.listeners.iter();
+        let tunnels =
+            tunnels.filter(|counted| counted.route.is_some() && !counted.count.outcome.is_error());
+        let tunnels = tunnels.map(|counted| (&counted.gateway, counted.count.latencies.count()));
+        for (gateway, count) in requests.chain(tunnels) {
+            let periods = self.gateways.entry(gateway.clone()).or_default();
+            update(periods, self.now, |sum| *sum += count);
+        }
+        let of_routes = batch.responses.iter().filter_map(|responses| {
+            let (position, route, requests) = batch.routes.get(usize::from(responses.route))?;
+            Some(Report {
+                subject: Subject::route(route),
+                gateway: &batch.gateways.get(usize::from(*position))?.0,
+                requests: *requests,
+                counts: &responses.counts,
+                ejected: &responses.ejected,
+            })
+        });
+        let of_listeners = batch.listeners.iter().map(|counted| Report {
+            subject: match &counted.route {
+                Some(route) => Subject::route(route),
+                None => Subject::Listener(counted.gateway.clone(), counted.listener.clone()),
+            },
+            gateway: &counted.gateway,
+            requests: RequestCounts {
+                total: counted.count.latencies.count(),
+                ..RequestCounts::default()
+            },
+            counts: std::slice::from_ref(&counted.count),
+            ejected: &[],
+        });
+        for report in of_routes.chain(of_listeners) {
+            let tenant = tenant_of(report.subject.namespace());
+            self.add_counts(shard, &tenant, &report);
+            for count in report.counts {
+                for request in &count.samples {
                     let sample = KeptSample {
-                        route: route.clone().into_owned(),
-                        gateway: gateway.clone(),
-                        outcome: outcome.clone(),
+                        subject: report.subject.clone(),
+                        gateway: report.gateway.whole(),
+                        outcome: count.outcome.clone(),
                         request: request.clone(),
                         received_at: self.now,
                     };
@@ -168,91 +239,125 @@ impl RecentResponses {
         self.omitted
     }
 
-    /// The routes with an error in the last minute, as [`RouteKey::listed`]. Cost: O(outcomes).
-    pub fn routes_with_errors(&self) -> impl Iterator<Item = &RouteKey> {
-        let all = self.routes.iter();
-        all.filter(|(_, route)| route.outcomes.keys().any(Outcome::is_error))
-            .map(|(key, _)| key)
+    /// The subjects with an error or a slow request in the last minute. Cost: O(outcomes).
+    pub fn suspects(&self) -> impl Iterator<Item = &Subject> {
+        let suspects = self.subjects.iter().filter(|(_, series)| {
+            series.outcomes.keys().any(Outcome::is_error)
+                || series.requests.iter().any(|(_, counts)| counts.slow > 0)
+        });
+        suspects.map(|(subject, _)| subject)
     }
 
-    /// Empty for a route without requests.
-    pub fn last_minute(&self, route: &RouteKey) -> LastMinute {
-        let Some(own) = self.routes.get(&*route.listed()) else {
-            return LastMinute::default();
+    /// The listeners of a Gateway, or of one part, that had clients in the last minute.
+    pub fn listeners_of<'a>(
+        &'a self,
+        gateway: &GatewayKey,
+    ) -> impl Iterator<Item = &'a Subject> + use<'a> {
+        let gateway = gateway.clone();
+        let later = self
+            .subjects
+            .range(Subject::Listener(gateway.clone(), None)..);
+        later.map(|(subject, _)| subject).take_while(
+            move |subject| matches!(subject, Subject::Listener(own, _) if *own == gateway),
+        )
+    }
+
+    /// Empty for a subject without clients.
+    pub fn last_minute(&self, subject: &Subject) -> Window {
+        self.window(subject, &(i64::MIN..=i64::MAX))
+    }
+
+    /// The last 10 s in which the subject had clients. They show an outage before the whole minute does.
+    pub fn last_period(&self, subject: &Subject) -> Window {
+        let series = self.subjects.get(subject);
+        let own = series.and_then(|series| Some(series.requests.back()?.0));
+        let of_gateway = self.gateway_requests(subject).map(|(at, _)| *at).max();
+        let last = own.max(of_gateway).unwrap_or_default();
+        self.window(subject, &(last..=last))
+    }
+
+    /// The samples of this tenant, the newest first.
+    pub fn samples(
+        &self,
+        tenant: &TenantId,
+        is_wanted: impl Fn(&Subject) -> bool,
+    ) -> Vec<&KeptSample> {
+        let all = self.samples.get(tenant).into_iter().flatten();
+        let mut own: Vec<_> = all.filter(|sample| is_wanted(&sample.subject)).collect();
+        own.sort_by_key(|sample| std::cmp::Reverse(sample.request.at_ms));
+        own
+    }
+
+    fn gateway_requests(&self, subject: &Subject) -> impl Iterator<Item = &(i64, u64)> {
+        let periods = match subject {
+            Subject::Listener(gateway, _) => self.gateways.get(gateway),
+            Subject::Route(_) => None,
         };
-        let outcomes = own.outcomes.iter().map(|(outcome, periods)| {
+        periods.into_iter().flatten()
+    }
+
+    fn window(&self, subject: &Subject, periods: &RangeInclusive<i64>) -> Window {
+        let Some(series) = self.subjects.get(subject) else {
+            return Window::default();
+        };
+        let outcomes = series.outcomes.iter().filter_map(|(outcome, all)| {
             let mut sum = Latencies::default();
-            periods.iter().for_each(|(_, some)| sum.add(some));
-            (outcome.clone(), sum)
+            within(all, periods).for_each(|some| sum.add(some));
+            (sum.count() > 0).then(|| (outcome.clone(), sum))
         });
-        let outcomes = Vec::from_iter(outcomes);
+        let outcomes: Vec<_> = outcomes.collect();
         let mut ejected = BTreeMap::<_, BTreeSet<_>>::new();
-        for (shard, (_, endpoints)) in &own.ejected {
+        for (shard, (_, endpoints)) in &series.ejected {
             for endpoint in endpoints {
                 ejected.entry(endpoint.clone()).or_default().insert(*shard);
             }
         }
-        // A shard reads both at slightly different times.
-        let requests: u64 = own.requests.iter().map(|(_, count)| count).sum();
-        LastMinute {
-            requests: requests.max(outcomes.iter().map(|(_, of)| of.count()).sum()),
+        let requests: RequestCounts = within(&series.requests, periods).copied().sum();
+        let counted = outcomes.iter().map(|(_, latencies)| latencies.count());
+        Window {
+            // A shard reads both at slightly different times.
+            requests: requests.total.max(counted.sum()),
+            slow: requests.slow,
+            gateway_requests: within(self.gateway_requests(subject), periods).sum(),
             outcomes,
             ejected,
         }
     }
 
-    /// The samples of a route of this tenant, the newest first.
-    pub fn samples(&self, tenant: &TenantId, route: &RouteKey) -> Vec<&KeptSample> {
-        let route = route.listed();
-        let all = self.samples.get(tenant).into_iter().flatten();
-        let mut own = Vec::from_iter(all.filter(|sample| sample.route == *route));
-        own.sort_by_key(|sample| std::cmp::Reverse(sample.request.at_ms));
-        own
-    }
-
-    fn add_counts(
-        &mut self,
-        shard: ShardId,
-        key: &RouteKey,
-        tenant: &TenantId,
-        requests: u64,
-        responses: &RouteResponses,
-    ) {
+    fn add_counts(&mut self, shard: ShardId, tenant: &TenantId, report: &Report<'_>) {
         let now = self.now;
-        let route = self
-            .routes
-            .entry(key.clone())
-            .or_insert_with(|| RouteWindow {
-                tenant: tenant.clone(),
-                requests: Periods::new(),
-                outcomes: BTreeMap::new(),
-                ejected: BTreeMap::new(),
-            });
-        for count in &responses.counts {
-            let owner = (route.tenant.clone(), count.outcome.is_error());
-            if route.outcomes.contains_key(&count.outcome) || self.outcome_slots.take(&owner) {
-                let periods = route.outcomes.entry(count.outcome.clone()).or_default();
+        let series = self.subjects.entry(report.subject.clone());
+        let series = series.or_insert_with(|| Series {
+            tenant: tenant.clone(),
+            requests: Periods::new(),
+            outcomes: BTreeMap::new(),
+            ejected: BTreeMap::new(),
+        });
+        for count in report.counts {
+            let owner = (series.tenant.clone(), count.outcome.is_error());
+            if series.outcomes.contains_key(&count.outcome) || self.outcome_slots.take(&owner) {
+                let periods = series.outcomes.entry(count.outcome.clone()).or_default();
                 update(periods, now, |sum| sum.add(&count.latencies));
             } else {
                 self.omitted += 1;
             }
         }
-        update(&mut route.requests, now, |sum| *sum += requests);
+        update(&mut series.requests, now, |sum| *sum += report.requests);
         // A batch has the route once for each Gateway, and an Ingress once for each part.
-        let (at, ejected) = route.ejected.entry(shard).or_default();
+        let (at, ejected) = series.ejected.entry(shard).or_default();
         if std::mem::replace(at, now) != now {
             ejected.clear();
         }
-        ejected.extend_from_slice(&responses.ejected);
-        if route.outcomes.is_empty() {
-            self.routes.remove(key);
+        ejected.extend_from_slice(report.ejected);
+        if series.outcomes.is_empty() {
+            self.subjects.remove(&report.subject);
         }
     }
 
     /// Without a free slot, a sample replaces the oldest one of its own tenant.
     fn add_sample(&mut self, tenant: &TenantId, new: KeptSample) {
         let own = self.samples.entry(tenant.clone()).or_default();
-        let is_equal = |old: &KeptSample| old.outcome == new.outcome && old.route == new.route;
+        let is_equal = |old: &KeptSample| old.outcome == new.outcome && old.subject == new.subject;
         if own.iter().filter(|old| is_equal(old)).count() >= EQUAL_SAMPLES_MAX {
             own.remove(own.iter().position(is_equal).unwrap_or(0));
         } else if !self.sample_slots.take(tenant) {
@@ -260,6 +365,14 @@ impl RecentResponses {
         }
         own.push_back(new);
     }
+}
+
+fn within<'a, T: 'a>(
+    all: impl IntoIterator<Item = &'a (i64, T)>,
+    periods: &RangeInclusive<i64>,
+) -> impl Iterator<Item = &'a T> {
+    let selected = all.into_iter().filter(|(at, _)| periods.contains(at));
+    selected.map(|(_, value)| value)
 }
 
 fn update<T: Default>(periods: &mut Periods<T>, now: i64, change: impl FnOnce(&mut T)) {
@@ -276,12 +389,16 @@ fn update<T: Default>(periods: &mut Periods<T>, now: i64, change: impl FnOnce(&m
 
 #[cfg(test)]
 mod tests {
-    use api_snapshot::slo::RequestCounts;
+    use api_snapshot::responses::{ListenerCount, RouteResponses};
 
     use super::*;
 
     /// Ten requests for a route, of which four get this status.
     fn add(recent: &mut RecentResponses, route: &RouteKey, status: u16) {
+        recent.add(ShardId(0), &batch(route, status), tenant);
+    }
+
+    fn batch(route: &RouteKey, status: u16) -> RequestBatch {
         let mut buckets = [0; Latencies::BUCKETS];
         buckets[9] = 4;
         let count = ResponseCount {
@@ -291,6 +408,7 @@ mod tests {
                 flag: None,
                 is_failure: status >= 500,
                 backend: None,
+                unknown_host: None,
             },
             latencies: Latencies::of_buckets(&buckets),
             samples: vec![Sample {
@@ -300,13 +418,14 @@ mod tests {
                 client: [192, 0, 2, 1].into(),
                 latency_ms: 1,
                 policy: None,
+                error: None,
             }],
         };
         let requests = RequestCounts {
             total: 10,
             ..RequestCounts::default()
         };
-        let batch = RequestBatch {
+        RequestBatch {
             gateways: vec![(GatewayKey::new("a", "web"), requests)],
             routes: vec![(0, route.clone(), requests)],
             responses: vec![RouteResponses {
@@ -314,8 +433,12 @@ mod tests {
                 ..RouteResponses::default()
             }],
             ..RequestBatch::default()
-        };
-        recent.add(ShardId(0), &batch, tenant);
+        }
+    }
+
+    fn samples(recent: &RecentResponses, route: &RouteKey) -> usize {
+        let is_own = |subject: &Subject| *subject == Subject::route(route);
+        recent.samples(&tenant(&route.namespace), is_own).len()
     }
 
     fn tenant(namespace: &str) -> TenantId {
@@ -336,10 +459,70 @@ mod tests {
             (4610, (0, 1)),
         ] {
             recent.advance(Timestamp(now), |_| true);
-            let samples = recent.samples(&tenant("a"), &route).len();
-            assert_eq!((recent.last_minute(&route).requests, samples), expected);
+            let samples = samples(&recent, &route);
+            assert_eq!(
+                (
+                    recent.last_minute(&Subject::route(&route)).requests,
+                    samples
+                ),
+                expected
+            );
         }
-        assert_eq!(recent.routes_with_errors().count(), 0);
+        assert_eq!(recent.suspects().count(), 0);
+    }
+
+    #[test]
+    fn the_errors_of_a_listener_are_compared_with_all_requests_of_its_gateway() {
+        let (mut recent, route) = (RecentResponses::default(), RouteKey::http("a", "shop"));
+        let gateway = GatewayKey::new("a", "web");
+        let mut refusing = batch(&route, 404);
+        refusing.listeners.push(ListenerCount {
+            gateway: gateway.clone(),
+            listener: Some("http".into()),
+            route: None,
+            count: refusing.responses.remove(0).counts.remove(0),
+        });
+        for (now, batch) in [(1000, refusing), (1030, batch(&route, 200))] {
+            recent.advance(Timestamp(now), |_| true);
+            recent.add(ShardId(0), &batch, tenant);
+        }
+        let listeners: Vec<_> = recent.listeners_of(&gateway).collect();
+        assert_eq!(
+            listeners,
+            [&Subject::Listener(gateway, Some("http".into()))]
+        );
+        let windows = [
+            recent.last_minute(listeners[0]),
+            recent.last_period(listeners[0]),
+        ];
+        let counts = windows.map(|window| (window.requests, window.gateway_requests));
+        assert_eq!(counts, [(4, 20), (0, 10)]);
+        assert_eq!(recent.listeners_of(&GatewayKey::new("a", "api")).count(), 0);
+    }
+
+    #[test]
+    fn the_served_tunnels_of_a_route_count_for_the_listeners_of_its_gateway() {
+        let (mut recent, route) = (RecentResponses::default(), RouteKey::http("a", "db"));
+        let counted = |route: Option<&RouteKey>, status| ListenerCount {
+            gateway: GatewayKey::new("a", "web"),
+            listener: None,
+            route: route.cloned(),
+            count: batch(&RouteKey::http("a", "any"), status)
+                .responses
+                .remove(0)
+                .counts
+                .remove(0),
+        };
+        let batch = RequestBatch {
+            listeners: vec![
+                counted(Some(&route), Outcome::CONNECTION),
+                counted(None, 429),
+            ],
+            ..RequestBatch::default()
+        };
+        recent.add(ShardId(0), &batch, tenant);
+        let listener = Subject::Listener(GatewayKey::new("a", "web"), None);
+        assert_eq!(recent.last_minute(&listener).gateway_requests, 4);
     }
 
     #[test]
@@ -347,8 +530,8 @@ mod tests {
         let (mut recent, route) = (RecentResponses::default(), RouteKey::http("a", "shop"));
         add(&mut recent, &route, 503);
         recent.advance(Timestamp(PERIOD_SECS), |_| false);
-        assert_eq!(recent.last_minute(&route).requests, 0);
-        assert!(recent.samples(&tenant("a"), &route).is_empty());
+        assert_eq!(recent.last_minute(&Subject::route(&route)).requests, 0);
+        assert_eq!(samples(&recent, &route), 0);
     }
 
     #[test]
@@ -358,7 +541,7 @@ mod tests {
         add(&mut recent, &quiet, 503);
         add(&mut recent, &noisy, 500);
         (0..50).for_each(|_| add(&mut recent, &noisy, 404));
-        assert_eq!(recent.samples(&tenant("z"), &noisy).len(), 6);
+        assert_eq!(samples(&recent, &noisy), 6);
         for number in 0..3000 {
             add(
                 &mut recent,
@@ -372,7 +555,10 @@ mod tests {
         );
         assert_eq!(recent.omitted(), 3002 - OUTCOME_SLOTS.per_owner_max as u64);
         add(&mut recent, &quiet, 502);
-        assert_eq!(recent.samples(&tenant("a"), &quiet).len(), 2);
-        assert_eq!(recent.last_minute(&quiet).outcomes.len(), 2);
+        assert_eq!(samples(&recent, &quiet), 2);
+        assert_eq!(
+            recent.last_minute(&Subject::route(&quiet)).outcomes.len(),
+            2
+        );
     }
 }

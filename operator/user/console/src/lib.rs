@@ -28,6 +28,7 @@ mod local_user;
 mod login;
 mod metrics;
 mod page;
+mod runbooks;
 mod server;
 mod state;
 mod store;

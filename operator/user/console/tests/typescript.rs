@@ -52,6 +52,7 @@ fn the_types_of_the_page_are_current() {
         ServiceRow,
         migration::Converted,
         migration::Migration,
+        Incident,
         ObjectProblem,
         overview::Members,
         overview::Overview,

@@ -1,52 +1,176 @@
-//! What each outcome of a request means for the owner of its route. [pure]
+//! What each outcome of a request or a connection means for the owner of its route or listener. [pure]
 
-use api_snapshot::responses::Outcome;
+mod connections;
+
+use api_admin::Runbook;
+use api_snapshot::responses::{Outcome, UnknownHost};
 use shard_proxy_table::message::Cause;
 
 /// The part of the requests from which a failure or a rate limit is a problem.
-const FAILURE_RATIO_MIN: f64 = 0.05;
+pub(crate) const FAILURE_RATIO_MIN: f64 = 0.05;
 /// The same for other refusals. Scanners and mistyped passwords cause some all the time.
-const REFUSAL_RATIO_MIN: f64 = 0.5;
+pub(crate) const REFUSAL_RATIO_MIN: f64 = 0.5;
+/// Fewer errors in a minute are no problem, so that one request of a scanner does not mark a quiet route.
+pub(crate) const ERRORS_MIN: u64 = 3;
 
 /// The meaning of an outcome that is not a plain success.
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Advice {
     pub(crate) cause: &'static str,
     /// Empty if nothing is wrong, or nothing is known.
     pub(crate) fix: &'static str,
-    /// The part of the requests from which it is a problem; `None` for never.
-    pub(crate) problem_ratio_min: Option<f64>,
+    /// `None` if it is never a problem.
+    pub(crate) threshold: Option<Threshold>,
+    pub(crate) kind: ErrorKind,
 }
 
-pub(crate) fn of(outcome: &Outcome) -> Option<Advice> {
-    let cause = outcome.flag.as_deref().map(|flag| {
-        let known = Cause::ALL.iter().find(|cause| cause.flag() == flag);
-        known.copied().ok_or(flag)
-    });
-    let (text, fix) = match cause {
-        Some(Ok(cause)) => of_cause(cause),
-        Some(Err(_)) => ("the shard has answered", "look the flag up in the manual"),
-        None if !outcome.is_error() => return None,
-        None if outcome.backend.is_none() => (
-            "a filter of the route has answered",
-            "check the filters of the rule",
-        ),
-        None if outcome.is_failure => (
-            "the backend itself has answered with an error",
-            "read the log of the backend. If a change has caused this, undo it",
-        ),
-        None => ("the backend has answered", ""),
+/// From how many clients in a minute an outcome is a problem.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Threshold {
+    pub(crate) ratio: f64,
+    pub(crate) count: u64,
+    /// Whether a healthy object can reach it too.
+    pub(crate) is_warning: bool,
+}
+
+/// Whom an error concerns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ErrorKind {
+    /// Nothing serves the host or the path, so no route is affected.
+    Unrouted,
+    /// A TLS handshake, for whichever route it was meant.
+    Handshake,
+    /// A limit or a setting that refuses the clients of all routes alike.
+    Admission,
+    /// The same for the routes of one port.
+    PortAdmission,
+    /// Only the platform team can remove its cause.
+    Platform(Runbook),
+    Other,
+}
+
+impl ErrorKind {
+    /// Whether an error of a listener is also one of its routes. A failed login, for example, is not.
+    pub(crate) fn blocks_routes(self) -> bool {
+        match self {
+            Self::Handshake | Self::Admission | Self::PortAdmission | Self::Platform(_) => true,
+            Self::Unrouted | Self::Other => false,
+        }
+    }
+}
+
+impl Threshold {
+    const FAILURE: Self = Self {
+        ratio: FAILURE_RATIO_MIN,
+        count: ERRORS_MIN,
+        is_warning: false,
     };
-    let problem_ratio_min = match cause {
-        _ if outcome.is_failure => Some(FAILURE_RATIO_MIN),
-        Some(Ok(Cause::RateLimited | Cause::OverBudget)) => Some(FAILURE_RATIO_MIN),
-        Some(_) if outcome.is_error() && !fix.is_empty() => Some(REFUSAL_RATIO_MIN),
-        _ => None,
+    const REFUSAL: Self = Self {
+        ratio: REFUSAL_RATIO_MIN,
+        ..Self::FAILURE
+    };
+    /// Stale DNS records send such clients too.
+    const UNKNOWN_HOST: Self = Self {
+        is_warning: true,
+        ..Self::FAILURE
+    };
+    /// A backend refuses some requests by design, but hardly all.
+    const BACKEND_REFUSAL: Self = Self {
+        ratio: 0.95,
+        count: 10,
+        is_warning: true,
+    };
+}
+
+/// `None` for a success.
+pub(crate) fn of(outcome: &Outcome) -> Option<Advice> {
+    let Some(flag) = outcome.flag.as_deref() else {
+        return without_flag(outcome);
+    };
+    let known = if outcome.is_connection() {
+        connections::of(flag, outcome)
+    } else {
+        let cause = Cause::ALL.iter().find(|cause| cause.flag() == flag);
+        cause.map(|cause| of_request(*cause, outcome))
+    };
+    // A newer shard has further flags.
+    Some(known.unwrap_or(Advice {
+        cause: "the shard has answered",
+        fix: "look the flag up in the manual",
+        threshold: by_severity(outcome),
+        kind: ErrorKind::Other,
+    }))
+}
+
+fn by_severity(outcome: &Outcome) -> Option<Threshold> {
+    if outcome.is_failure {
+        Some(Threshold::FAILURE)
+    } else {
+        outcome.is_error().then_some(Threshold::REFUSAL)
+    }
+}
+
+fn without_flag(outcome: &Outcome) -> Option<Advice> {
+    let failure = outcome.is_failure.then_some(Threshold::FAILURE);
+    let (cause, fix, threshold) = if !outcome.is_error() {
+        return None;
+    } else if outcome.backend.is_none() {
+        let fix = "check the filters of the rule";
+        ("a filter of the route has answered", fix, failure)
+    } else if outcome.is_failure {
+        let fix = "read the log of the backend. If a change has caused this, undo it";
+        (
+            "the backend itself has answered with an error",
+            fix,
+            failure,
+        )
+    } else {
+        (
+            "the backend itself has refused the request",
+            "explain the request to see the host and the path that the backend gets, and read the log of the backend",
+            Some(Threshold::BACKEND_REFUSAL),
+        )
     };
     Some(Advice {
+        cause,
+        fix,
+        threshold,
+        kind: ErrorKind::Other,
+    })
+}
+
+fn of_request(cause: Cause, outcome: &Outcome) -> Advice {
+    if outcome.unknown_host == Some(UnknownHost::Unrouted) {
+        return Advice {
+            cause: "no route has this host",
+            fix: "check hostnames and parentRefs of the route for this host. If you no longer serve the host, delete its DNS record",
+            threshold: Some(Threshold::FAILURE),
+            kind: ErrorKind::Unrouted,
+        };
+    }
+    let (text, fix) = of_cause(cause);
+    let threshold = match cause {
+        _ if outcome.is_failure => Some(Threshold::FAILURE),
+        Cause::RateLimited | Cause::OverBudget => Some(Threshold::FAILURE),
+        _ if fix.is_empty() || outcome.unknown_host == Some(UnknownHost::Unnamed) => None,
+        Cause::NoListener => Some(Threshold::UNKNOWN_HOST),
+        _ => by_severity(outcome),
+    };
+    let kind = match cause {
+        Cause::NoListener | Cause::NoRoute => ErrorKind::Unrouted,
+        Cause::Overloaded | Cause::NoResources | Cause::CutOff => {
+            ErrorKind::Platform(Runbook::PoolSaturated)
+        }
+        Cause::OverBudget | Cause::ListenerClosed => ErrorKind::Admission,
+        Cause::NoShard => ErrorKind::Platform(Runbook::ShardMissing),
+        _ => ErrorKind::Other,
+    };
+    Advice {
         cause: text,
         fix,
-        problem_ratio_min,
-    })
+        threshold,
+        kind,
+    }
 }
 
 #[allow(clippy::too_many_lines)] // a table

@@ -75,10 +75,8 @@ impl Inspector {
                 .contains(&left)
                 .then(|| ObjectProblem {
                     object: Some(secret(key)),
-                    location: None,
                     message: format!("its certificate expires within {time}; renew or replace it"),
-                    error: false,
-                    is_traffic: false,
+                    ..ObjectProblem::default()
                 })
         });
         Ok(notes.collect())

@@ -1,18 +1,20 @@
-//! The state of one object, from its status.
+//! The health of one object, from its status, its shards and its traffic. Each view takes it from [`of`].
 
 use api::condition::messages::Propagation;
 use api::condition::{Reason, types};
 use api::kind::StatusShape;
 use api::{GatewayKey, Kind, ObjectKey, RouteKey};
 use api_admin::version::VersionRecord;
-use api_admin::{Health, Hold, Rollout, Scope, State};
+use api_admin::{Finding, Health, Hold, Rollout, Scope, State};
 use operator_index::Index;
 use operator_status::defects;
 use operator_status::verdict::{Condition, Verdict, own_conditions, verdict};
 use operator_translate::status::{ObjectStatus, ParentStatus, is_true};
 use serde_json::Value;
 
+use crate::causes::is_cut_off;
 use crate::inspector::{Busy, Inspector, Objects};
+use crate::outages;
 
 /// The problem of a route that has no status.
 pub(crate) fn no_parent() -> api::Problem {
@@ -22,7 +24,7 @@ pub(crate) fn no_parent() -> api::Problem {
 const NO_RULE: &str = "spec.rules: the Gateway serves none; add a rule, or correct the problems of the Gateway's listener";
 
 impl Inspector {
-    /// The state of an object; `None` outside the scope, and if it does not exist. With `generation`, it is pending until the operator has that one.
+    /// The state of an object; `None` outside the scope, and if it does not exist. With `generation`, it says only whether that one is served.
     ///
     /// # Errors
     /// [`Busy`].
@@ -39,26 +41,42 @@ impl Inspector {
             let held = objects.planner.records().hold(&key);
             let held = held.map(|hold| hold.newest.generation());
             let known = newest_generation(objects.index(), &key).max(held);
-            match known < generation {
-                true => Some(Health::unread()),
-                false => of(objects, &key).map(|mut health| {
-                    let is_served = matches!(health.state, State::Live | State::Degraded);
-                    if is_served
-                        && generation.is_some()
-                        && health.rollout.is_none()
-                        && health.hold.is_none()
-                    {
-                        health.rollout = rollout_of_gateways(objects, &key);
-                    }
-                    health
-                }),
+            if generation.is_none() {
+                return of(objects, &key);
             }
+            if known < generation {
+                return Some(Health::unread());
+            }
+            let mut health = of_configuration(objects, &key)?;
+            let is_served = matches!(health.state, State::Live | State::Degraded);
+            if is_served && health.rollout.is_none() && health.hold.is_none() {
+                health.rollout = rollout_of_gateways(objects, &key);
+            }
+            Some(health)
         })
     }
 }
 
-/// `None` if the object does not exist.
+/// `None` if the object does not exist. Its texts name only what each reader of the object may see.
 pub(crate) fn of(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
+    let mut configured = of_configuration(objects, key)?;
+    configured.is_failing = objects.statuses.defects_of(key).iter().any(is_cut_off);
+    let findings = outages::findings(objects, &Scope::All.only(&key.namespace), key);
+    Some(judge(configured, findings))
+}
+
+/// Adds findings to a health. No object with a finding is live.
+pub(crate) fn judge(mut health: Health, findings: impl IntoIterator<Item = Finding>) -> Health {
+    health.findings.extend(findings);
+    health.is_failing |= health.findings.iter().any(|finding| !finding.is_warning);
+    if health.state == State::Live && (health.is_failing || !health.findings.is_empty()) {
+        health.state = State::Degraded;
+    }
+    health
+}
+
+/// Whether the newest version of an object is served, whatever its clients get.
+pub(crate) fn of_configuration(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
     let record = objects.planner.records().of(objects.snapshot, key);
     let health = match objects.index().rejected(key) {
         Some(rejected) => Health::new(State::Failed, rejected.message()),
@@ -155,11 +173,8 @@ fn newest_generation(index: &Index, key: &ObjectKey) -> Option<i64> {
 
 fn live() -> Health {
     Health {
-        state: State::Live,
         messages: Vec::new(),
-        rollout: None,
-        hold: None,
-        version: None,
+        ..Health::new(State::Live, "")
     }
 }
 
@@ -209,8 +224,7 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
         state,
         messages: problems,
         rollout: furthest_behind(propagated.filter_map(|of| rollout(&message(of)))),
-        hold: None,
-        version: None,
+        ..live()
     }
 }
 
@@ -244,6 +258,28 @@ mod tests {
         });
         let parent = json!({"controllerName": api::CONTROLLER_NAME, "conditions": Vec::from_iter(conditions)});
         of_status(&json!({"parents": [parent]}), generation, types::PROPAGATED)
+    }
+
+    #[test]
+    fn no_object_with_a_finding_is_live() {
+        let finding = |is_warning| Finding {
+            is_warning,
+            ..Finding::default()
+        };
+        for (state, findings, expected) in [
+            (State::Live, vec![], (State::Live, false)),
+            (State::Live, vec![finding(true)], (State::Degraded, false)),
+            (
+                State::Live,
+                vec![finding(true), finding(false)],
+                (State::Degraded, true),
+            ),
+            (State::Pending, vec![finding(false)], (State::Pending, true)),
+            (State::Failed, vec![finding(true)], (State::Failed, false)),
+        ] {
+            let health = judge(Health::new(state, ""), findings);
+            assert_eq!((health.state, health.is_failing), expected);
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The lists of policies and Services, each with the objects that use them.
 
-use api::{Kind, ObjectKey};
+use api::{BackendKey, Kind, ObjectKey};
 use api_admin::{
     BackendNode, ListQuery, ObjectRef, Page, PolicyRow, Scope, ServiceRow, SortKey, UsedBy,
 };
@@ -8,6 +8,7 @@ use operator_index::Index;
 
 use crate::health;
 use crate::inspector::{Busy, Inspector};
+use crate::outages::Affected;
 use crate::rollouts::served;
 use crate::search::Search;
 
@@ -67,12 +68,14 @@ impl Inspector {
         })
     }
 
-    /// The ports that routes and policies refer to, those without a ready endpoint first. Cost: O(backends).
+    /// The ports that routes and policies refer to, first those that fail or have no ready endpoint. Cost: O(backends).
     ///
     /// # Errors
     /// [`Busy`].
     pub fn services(&self, scope: &Scope, query: &ListQuery) -> Result<Page<ServiceRow>, Busy> {
         let (narrow, search) = (query.narrow(scope), Search::new(query.q.as_deref()));
+        let own = scope.clone();
+        let failing = self.inspect(move |objects| Affected::of(objects, &own).failing_backends)?;
         let mut all = self.scan(move |objects, part| {
             let backends = objects
                 .translation()
@@ -89,8 +92,9 @@ impl Inspector {
             });
             selected.collect()
         })?;
-        all.retain(|(ready, ..)| *ready == 0 || query.failing != Some(true));
-        all.sort_by_key(|(ready, ..)| *ready > 0);
+        let is_healthy = |ready: &usize, key: &BackendKey| *ready > 0 && !failing.contains(key);
+        all.retain(|(ready, _, key)| !is_healthy(ready, key) || query.failing != Some(true));
+        all.sort_by_key(|(ready, _, key)| is_healthy(ready, key));
         let page = query.sorted_page(all, |key, a, b| match key {
             SortKey::Endpoints => a.0.cmp(&b.0),
             _ => a.2.name.cmp(&b.2.name),
@@ -117,6 +121,7 @@ impl Inspector {
                     resolved: true,
                     ready_endpoints: Some(ready),
                     endpoints: Some(endpoints),
+                    is_failing: failing.contains(&key),
                 },
             })
         })

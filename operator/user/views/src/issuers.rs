@@ -1,7 +1,7 @@
 //! The failed calls to identity providers, as problems of the policies that make them. The callback of a login belongs to no route.
 
 use api::ObjectKey;
-use api_admin::{Finding, ObjectProblem, Scope};
+use api_admin::{Finding, ObjectProblem, ProblemCause, Runbook, Scope};
 use api_snapshot::usage::{ISSUER_FAILURE_SECS, IssuerFailure};
 
 use crate::inspector::{Busy, Inspector};
@@ -22,8 +22,13 @@ pub fn issuer_finding(failure: &IssuerFailure) -> Finding {
             "a call to the issuer {url} has failed in the last {ISSUER_FAILURE_SECS} s: {reason}"
         ),
         fix: fix.to_owned(),
-        object: None,
-        request: None,
+        is_warning: !failure.is_client_refused,
+        group: ProblemCause::of_tenant(
+            format!("issuer {}", failure.namespace),
+            "Calls to an identity provider fail",
+            Runbook::FailingRequests,
+        ),
+        ..Finding::default()
     }
 }
 
@@ -59,11 +64,13 @@ impl Inspector {
                 _ => (None, format!("namespace {}: {finding}", failure.namespace)),
             };
             Some(ObjectProblem {
+                namespace: object.is_none().then(|| failure.namespace.to_string()),
                 object,
                 location: None,
                 message,
                 error: failure.is_client_refused,
                 is_traffic: true,
+                group: finding.group,
             })
         })
     }

@@ -13,21 +13,26 @@
 //! It deliberately does not know: HTTP, users and their rights, the log.
 
 mod advice;
+mod causes;
 mod certificates;
 mod choices;
 mod draft;
 mod edits;
 mod entries;
 mod exposure;
+mod findings;
+mod frequent;
 mod gateways;
 mod health;
 mod holds;
 mod hosts;
+mod incidents;
 mod inspector;
 mod inventory;
 mod issuers;
 mod marks;
 mod migration;
+mod outages;
 mod picture;
 mod plan;
 mod receipts;
@@ -39,12 +44,15 @@ mod search;
 mod tenants;
 mod traffic;
 
+pub use causes::{cut_off_cause, defect_cause, manifest_cause};
 pub use draft::Drafts;
 pub use edits::add_edits;
 pub use entries::{active_gateway, public_ports};
 pub use exposure::Exposures;
+pub use incidents::{Incidents, Observation};
 pub use inspector::{Busy, Inspection, Inspections, Inspector, Objects, Propagated, inspections};
 pub use issuers::issuer_finding;
+pub use outages::Audience;
 pub use receipts::Written;
 pub use rollouts::{manifest_at, revision_diff};
 pub use search::Search;

@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 
 use api::condition::Reason;
-use api::{GatewayKey, Kind, RouteKey};
+use api::{BackendKey, GatewayKey, Kind, RouteKey};
 use api_admin::{ObjectProblem, Scope};
 use operator_index::Parent;
 
+use crate::causes::manifest_cause;
 use crate::health::no_parent;
 use crate::inspector::{Busy, Inspector, Objects};
+use crate::outages::Affected;
 
 /// The exceptions among the objects of a scope.
 #[derive(Debug, Default)]
 pub(crate) struct Marks {
     pub(crate) failing_routes: BTreeSet<RouteKey>,
     pub(crate) failing_gateways: BTreeSet<GatewayKey>,
+    pub(crate) failing_backends: BTreeSet<BackendKey>,
     /// Routes whose parents all belong to other controllers.
     pub(crate) routes_of_others: BTreeSet<RouteKey>,
     /// Routes with a parent that does not exist, and no other one of this controller.
@@ -29,11 +32,11 @@ impl Marks {
         let failing = failing.chain(index.rejections().map(|of| &of.key));
         let held = objects.planner.records().held();
         let pinned = held.filter(|(_, reason)| *reason == Reason::Pinned);
-        let with_errors = crate::responses::failing_routes(objects, scope);
-        let with_errors = Vec::from_iter(with_errors.iter().map(|key| key.object().source()));
+        let affected = Affected::of(objects, scope);
+        marks.failing_backends = affected.failing_backends;
         let failing = failing
             .chain(pinned.map(|(key, _)| key))
-            .chain(&with_errors);
+            .chain(&affected.objects);
         for key in failing.filter(|key| scope.contains(&key.namespace)) {
             marks.failing_routes.extend(RouteKey::of(key));
             if Kind::of(key) == Some(Kind::Ingress) {
@@ -49,6 +52,12 @@ impl Marks {
                 marks.failing_gateways.insert(gateway);
             }
         }
+        marks.add_unattached(objects, scope);
+        marks
+    }
+
+    fn add_unattached(&mut self, objects: &Objects<'_>, scope: &Scope) {
+        let index = objects.index();
         let unattached = objects.translation().routes_without_parent();
         for key in unattached.filter(|key| {
             scope.contains(&key.namespace) && !api::ingress::is_derived_name(&key.name)
@@ -64,13 +73,12 @@ impl Marks {
                 gateway.is_none_or(|gateway| index.gateway(&gateway).is_none())
             };
             if route.parent_refs.is_empty() || parents.any(is_missing) {
-                marks.failing_routes.insert(key.clone());
-                marks.orphans.push(key.clone());
+                self.failing_routes.insert(key.clone());
+                self.orphans.push(key.clone());
             } else {
-                marks.routes_of_others.insert(key.clone());
+                self.routes_of_others.insert(key.clone());
             }
         }
-        marks
     }
 }
 
@@ -80,17 +88,19 @@ impl Inspector {
     /// # Errors
     /// [`Busy`].
     pub fn orphans(&self, scope: &Scope) -> Result<Vec<ObjectProblem>, Busy> {
-        let problems = self
-            .marks(scope)?
-            .orphans
-            .into_iter()
-            .map(|route| ObjectProblem {
-                object: Some((&route).into()),
-                location: None,
-                message: no_parent().to_string(),
-                error: true,
-                is_traffic: false,
-            });
+        let scope = scope.clone();
+        let orphans = self.inspect(move |objects| {
+            let mut marks = Marks::default();
+            marks.add_unattached(objects, &scope);
+            marks.orphans
+        })?;
+        let problems = orphans.into_iter().map(|route| ObjectProblem {
+            object: Some((&route).into()),
+            message: no_parent().to_string(),
+            error: true,
+            group: manifest_cause(&route.namespace),
+            ..ObjectProblem::default()
+        });
         Ok(problems.collect())
     }
 

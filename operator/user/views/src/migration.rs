@@ -118,7 +118,8 @@ pub(crate) fn settings(objects: &Objects<'_>, key: &ObjectKey) -> Option<Vec<Ing
         .iter()
         .all(|setting| setting.verdict != Verdict::Refused)
     {
-        let health = crate::health::of(objects, key).filter(|health| health.state == State::Failed);
+        let health = crate::health::of_configuration(objects, key)
+            .filter(|health| health.state == State::Failed);
         all.extend(health.map(|health| IngressSetting {
             name: "status".into(),
             verdict: Verdict::Refused,

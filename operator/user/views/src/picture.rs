@@ -3,15 +3,20 @@
 use std::collections::BTreeSet;
 
 use api::{BackendKey, GatewayKey, Kind, Transport};
-use api_admin::{BackendNode, GatewayDetail, ListQuery, ObjectRef, RouteNode, Scope};
+use api_admin::{
+    BackendNode, GatewayDetail, ListQuery, ListenerResponses, ObjectRef, RouteNode, Scope,
+};
+use operator_slo::Subject;
 use operator_translate::status::gateway_object;
 
 use crate::inspector::{Busy, Inspector, Objects};
 use crate::marks::Marks;
-use crate::{gateways, routes, traffic};
+use crate::{gateways, outages, responses, routes, traffic};
 
 /// Routes whose rates one inspection looks up.
 const RATES_MAX: usize = 4096;
+/// Listeners whose responses are listed.
+const LISTENERS_MAX: usize = 16;
 
 impl Inspector {
     /// `None` if the Gateway does not exist, or the reader cannot see it. Cost: O(its routes).
@@ -88,13 +93,14 @@ impl Inspector {
                 backends: Vec::from_iter(
                     backends
                         .into_iter()
-                        .map(|(of, port)| backend(objects, &scope, of, port)),
+                        .map(|(of, port)| backend(objects, &scope, &marks, of, port)),
                 ),
                 routes,
                 class: None,
                 shards: Vec::new(),
                 policies: Vec::new(),
                 history: Vec::new(),
+                responses: listener_responses(objects, &scope, &key),
             };
             if scope.contains(&key.namespace) {
                 let shards = objects.planner.allocator().shards(&key).unwrap_or_default();
@@ -111,9 +117,46 @@ impl Inspector {
     }
 }
 
+/// Listeners with only successful handshakes are left out.
+fn listener_responses(
+    objects: &Objects<'_>,
+    scope: &Scope,
+    key: &GatewayKey,
+) -> Vec<ListenerResponses> {
+    let recent = objects.planner.recent_responses();
+    let has_more_than_handshakes = |subject: &Subject| {
+        let mut outcomes = recent.last_minute(subject).outcomes.into_iter();
+        outcomes.any(|(outcome, _)| outcome.is_error() || !outcome.is_connection())
+    };
+    let mut subjects = outages::listeners(objects, scope, key);
+    subjects.retain(has_more_than_handshakes);
+    // Samples outlive the counts, so that a past error can still be examined.
+    let tenant = objects.index().tenant_of(&key.namespace);
+    let is_own = |subject: &Subject| {
+        matches!(subject, Subject::Listener(table, _) if table == key)
+            && scope.contains(subject.namespace())
+    };
+    for sample in recent.samples(&tenant, is_own) {
+        if !subjects.contains(&sample.subject) {
+            subjects.push(sample.subject.clone());
+        }
+    }
+    let listed = subjects.iter().take(LISTENERS_MAX).filter_map(|subject| {
+        let Subject::Listener(_, listener) = subject else {
+            return None;
+        };
+        Some(ListenerResponses {
+            listener: listener.as_ref().map(ToString::to_string),
+            responses: responses::of(objects, scope, subject),
+        })
+    });
+    listed.collect()
+}
+
 fn backend(
     objects: &Objects<'_>,
     scope: &Scope,
+    marks: &Marks,
     object: &ObjectRef,
     port: Option<u16>,
 ) -> BackendNode {
@@ -124,6 +167,7 @@ fn backend(
         resolved: true,
         ready_endpoints: None,
         endpoints: None,
+        is_failing: false,
     };
     if !scope.contains(&object.namespace) {
         return node;
@@ -138,6 +182,7 @@ fn backend(
         .find_map(|key| objects.translation().backend(key));
     let endpoints = fact.map_or(&[][..], |fact| &fact.endpoints);
     node.resolved = fact.is_some();
+    node.is_failing = keys.iter().any(|key| marks.failing_backends.contains(key));
     node.endpoints = Some(endpoints.len());
     node.ready_endpoints = Some(endpoints.iter().filter(|endpoint| endpoint.ready).count());
     node

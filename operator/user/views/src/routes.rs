@@ -9,11 +9,12 @@ use api::{GatewayKey, ObjectKey, RouteKey, Timestamp};
 use api_admin::{ListQuery, ObjectRef, Page, RouteDetail, RouteRow, Scope, SortKey};
 use api_snapshot::usage::IssuerFailure;
 use operator_index::Index;
+use operator_slo::Subject;
 
 use self::served::ServedRoute;
 use crate::inspector::{Busy, Inspector, Objects};
 use crate::references::{backends, backends_by_rule, named, parts, shares};
-use crate::{health, migration, responses, traffic};
+use crate::{health, migration, outages, responses, traffic};
 
 /// Backends in a row.
 const BACKENDS_MAX: usize = 16;
@@ -92,11 +93,15 @@ impl Inspector {
         let scope = scope.clone();
         self.inspect(move |objects| {
             let history = objects.planner.recent_requests().history_of_route(&key);
-            let mut findings = responses::findings(objects, &scope, &key);
-            findings.extend(served.findings(objects, &scope, &issuer_failures, now));
+            let mut findings = outages::findings(objects, &scope, &key.object().source());
+            // These need the table of each Gateway, which a list cannot afford.
+            let of_tables = served.findings(objects, &scope, &issuer_failures, now);
+            findings.extend_from_slice(&of_tables);
+            let mut route = row(objects, &scope, &key, None)?;
+            route.health = health::judge(route.health, of_tables);
             Some(RouteDetail {
                 gateways,
-                route: row(objects, &scope, &key, None)?,
+                route,
                 history: traffic::samples(history),
                 rules: served.rules(|part, position| {
                     let route = objects.index().route(part)?;
@@ -106,7 +111,7 @@ impl Inspector {
                     ))
                 }),
                 effective_fields: served.effective_fields(objects, &scope),
-                responses: responses::of_route(objects, &scope, &key),
+                responses: responses::of(objects, &scope, &Subject::route(&key)),
                 findings,
                 settings: migration::settings(objects, &key.object().source()).unwrap_or_default(),
             })
@@ -151,10 +156,15 @@ pub(crate) fn row(
     let mut seen = BTreeSet::new();
     let paths = routes.iter().flat_map(|route| route.paths());
     let paths = paths.filter(|path| seen.insert(path.clone()));
-    let findings = responses::findings(objects, scope, key).into_iter();
+    // The reader can see more than the namespace of the route.
+    let findings = if health.findings.is_empty() {
+        Vec::new()
+    } else {
+        outages::findings(objects, scope, &object)
+    };
     Some(RouteRow {
         paths: paths.take(PATHS_MAX).collect(),
-        traffic_problems: findings.map(|finding| finding.cause).collect(),
+        traffic_problems: findings.into_iter().map(|finding| finding.cause).collect(),
         object: key.into(),
         hostnames: hostnames.cloned().collect(),
         parents,

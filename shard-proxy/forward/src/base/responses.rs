@@ -116,6 +116,7 @@ impl ResponseCounters {
             flag: finished.cause.map(|cause| cause.flag().to_owned()),
             is_failure: finished.is_failure,
             backend: request.backend().cloned(),
+            unknown_host: None,
         };
         let is_error = outcome.is_error();
         let owner = (request.tenant_key(), is_error);

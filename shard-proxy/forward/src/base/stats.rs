@@ -24,6 +24,8 @@ pub(crate) struct WorkerStats {
     pub(crate) durations: Durations,
     /// Only a report competes with the worker for this lock.
     pub(crate) responses: parking_lot::Mutex<crate::base::responses::ResponseCounters>,
+    /// As `responses`.
+    pub(crate) listeners: parking_lot::Mutex<crate::base::listener_counts::ListenerCounters>,
     pub(crate) platform_spans_dropped: AtomicU64,
     pub(crate) handshakes_offloaded: AtomicU64,
 

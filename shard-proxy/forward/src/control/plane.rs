@@ -1,6 +1,7 @@
 //! The control side of the data plane. The shard's control task calls it.
 
 mod hop_port;
+mod listener_counts;
 mod meters;
 mod parts;
 mod prepare;

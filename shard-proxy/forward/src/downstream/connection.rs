@@ -75,18 +75,16 @@ pub(crate) fn serve(
             .cloned();
         let _counted = match policy {
             None => None,
-            Some(policy) => match Box::pin(port_policy::admit(&mut client, &mut stream, &policy))
-                .await
-            {
-                // Boxed, because each connection would have room for it.
-                Ok(counted) => counted.map(Box::new),
-                Err(cause) if cause.is_logged() => {
-                    return client
-                        .worker
-                        .limit_reached(&client.socket.gateway, client.peer, cause);
+            Some(policy) => {
+                match Box::pin(port_policy::admit(&mut client, &mut stream, &policy)).await {
+                    // Boxed, because each connection would have room for it.
+                    Ok(counted) => counted.map(Box::new),
+                    Err(cause) if cause.is_logged() => {
+                        return client.worker.limit_reached(client.arrival(), cause);
+                    }
+                    Err(cause) => return report_failure(&client, "", &cause.into()),
                 }
-                Err(cause) => return client.worker.stats.connection_failed(cause),
-            },
+            }
         };
         // The future of each connection is as large as its largest branch. Clear-text HTTP is the only one that is not boxed.
         let served = match &client.socket.protocol {
@@ -189,16 +187,17 @@ impl Passed {
 
 #[inline]
 fn report(client: &Client, served: Result<(), ConnectionFailure>) {
-    if let Err(ConnectionFailure { cause, error }) = served {
-        let error = error.as_ref().map(|error| error as _);
-        log::connection_failed(
-            &client.worker,
-            &client.socket.gateway,
-            client.peer,
-            cause,
-            error,
-        );
+    if let Err(failure) = served {
+        report_failure(client, "", &failure);
     }
+}
+
+/// With a server name, `client` must be the client as the member of that name sees it.
+#[cold]
+fn report_failure(client: &Client, server_name: &str, failure: &ConnectionFailure) {
+    let arrival = client.arrival().with_name(server_name);
+    let error = failure.error.as_ref().map(|error| error as _);
+    log::connection_failed(&client.worker, arrival, failure.cause, error);
 }
 
 /// Who serves a server name.
@@ -213,9 +212,13 @@ struct Selected {
 /// one. `None`, with a log message, if that tenant cannot have it.
 fn select_listener(client: &Client, member: Option<Rc<Socket>>, name: &str) -> Option<Selected> {
     let refuse = |client: &Client, refused: NoSeat| {
-        client
-            .worker
-            .limit_reached(&client.socket.gateway, client.peer, refused.cause);
+        // A TLSRoute can belong to another tenant than its listener.
+        let table = client.socket.gateway.table.load();
+        let listener = table.listener_for(client.socket.listener_port, name);
+        let rule = listener.and_then(|listener| table.stream_rule(&listener.key, name));
+        let mut arrival = client.arrival().with_name(name);
+        arrival.route = rule.map(|rule| &rule.route);
+        client.worker.limit_reached(arrival, refused.cause);
     };
     let member = match member.or_else(|| client.socket.for_own_listeners(&client.worker)) {
         Some(member) => {
@@ -272,8 +275,7 @@ async fn serve_tls(
                         member.map(|member| client.socket.for_member(&client.worker, member))
                     }
                     Err(NoHop::Refused(NoSeat { cause, .. })) => {
-                        let front = &client.socket.gateway;
-                        client.worker.limit_reached(front, client.peer, cause);
+                        refuse_for_remote_member(client, name, cause);
                         return Ok(None);
                     }
                     Err(NoHop::NoShard(remote, waited)) => {
@@ -299,7 +301,10 @@ async fn serve_tls(
                 && client.listener_permits_http3(name);
             client.state.advertises_http3.set(has_http3);
             drop(bytes); // up to 64 KiB, and the connection can last for hours
-            let stream = handshake(client, deadline, accepted, config, stream).await?;
+            let secured = handshake(client, deadline, accepted, config, stream).await;
+            let Some(stream) = count_handshake(client, name, secured) else {
+                return Ok(None);
+            };
             keep_certificates(client, name, stream.get_ref().1.peer_certificates());
             client.state.shareable_handshake.set(shareable_handshake(
                 socket,
@@ -314,9 +319,13 @@ async fn serve_tls(
             let _ = client.terminated_tls.set(client_auth);
             drop(bytes);
             // A client must not see a successful handshake if nothing can take its connection.
-            tunnel::check(client, &listener, server_name.as_deref())?;
-            let stream = handshake(client, deadline, accepted, config, stream).await?;
-            tunnel::serve(client, &listener, server_name, stream, ReadAhead::empty()).await;
+            if !tunnel::check(client, &listener, name) {
+                return Ok(None);
+            }
+            let secured = handshake(client, deadline, accepted, config, stream).await;
+            if let Some(stream) = count_handshake(client, name, secured) {
+                tunnel::serve(client, &listener, server_name, stream, ReadAhead::empty()).await;
+            }
             Ok(None)
         }
         Some(TlsAction::Passthrough(listener)) => {
@@ -342,13 +351,41 @@ async fn serve_tls(
                 let refusing = tokio::time::timeout_at(deadline, refuse_server_name(&mut stream));
                 let _ = refusing.await;
             }
-            let name = server_name.as_deref().unwrap_or("none");
-            Err(ConnectionFailure {
+            let shown = server_name.as_deref().unwrap_or("none");
+            let failure = ConnectionFailure {
                 cause: ConnectionCause::NoListener,
-                error: Some(io::Error::other(format!("server name: {name}{note}"))),
-            })
+                error: Some(io::Error::other(format!("server name: {shown}{note}"))),
+            };
+            report_failure(client, name, &failure);
+            Ok(None)
         }
     }
+}
+
+/// Counts the refusal for the member of the server name, whose tenant has reached the limit.
+#[cold]
+fn refuse_for_remote_member(client: &Client, server_name: &str, cause: ConnectionCause) {
+    let stand_in = match client.worker.members.find(&client.socket, server_name) {
+        Some(Owner::Remote(remote)) => remote.stand_in(&client.worker),
+        Some(Owner::Local(_)) | None => None,
+    };
+    let mut arrival = client.arrival().with_name(server_name);
+    arrival.gateway = stand_in.as_deref().unwrap_or(arrival.gateway);
+    client.worker.limit_reached(arrival, cause);
+}
+
+/// Counts the result of a handshake for the listener of its server name, and logs a failure.
+fn count_handshake<T>(
+    client: &Client,
+    server_name: &str,
+    secured: Result<T, ConnectionFailure>,
+) -> Option<T> {
+    let arrival = client.arrival().with_name(server_name);
+    match &secured {
+        Ok(_) => client.worker.count_served_connection(arrival),
+        Err(failure) => report_failure(client, server_name, failure),
+    }
+    secured.ok()
 }
 
 /// The handshake of a connection, if it can carry the requests of other listeners.

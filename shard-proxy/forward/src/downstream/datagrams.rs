@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 use self::flow::Flow;
 use crate::base::cause::ConnectionCause;
 use crate::state::context::{
-    Client, OpenConnection, Socket, SocketSpec, TerminatedTls, Worker, client_network,
+    Arrival, Client, OpenConnection, Socket, SocketSpec, TerminatedTls, Worker, client_network,
 };
 use crate::tenancy::scheduler;
 
@@ -162,12 +162,12 @@ impl UdpPort {
         if self.worker.config.destinations.refusal(peer).is_some() {
             return;
         }
+        let refuse = |cause| {
+            let arrival = Arrival::new(&self.socket, peer);
+            self.worker.limit_reached(arrival, cause);
+        };
         if self.socket.tenant().account.take_connection().is_err() {
-            return self.worker.limit_reached(
-                &self.socket.gateway,
-                peer,
-                ConnectionCause::OverBudget,
-            );
+            return refuse(ConnectionCause::OverBudget);
         }
         let admit = || OpenConnection::admit(&self.worker, &self.socket, peer);
         let admitted = admit().or_else(|cause| match self.make_room(cause, peer.ip()) {
@@ -176,7 +176,7 @@ impl UdpPort {
         });
         let open = match admitted {
             Ok(open) => open,
-            Err(cause) => return self.worker.limit_reached(&self.socket.gateway, peer, cause),
+            Err(cause) => return refuse(cause),
         };
         let state = open.state();
         let flow = Flow::new(client, datagram, open);

@@ -134,7 +134,6 @@ impl Drop for Delivery {
         let Client {
             worker,
             socket,
-            peer,
             state,
             ..
         } = &self.client;
@@ -147,6 +146,6 @@ impl Drop for Delivery {
         }
         let error = io::Error::other(format!("up to {} bytes", self.pending_bytes));
         let cause = ConnectionCause::Undelivered;
-        log::connection_failed(worker, &socket.gateway, *peer, cause, Some(&error));
+        log::connection_failed(worker, self.client.arrival(), cause, Some(&error));
     }
 }

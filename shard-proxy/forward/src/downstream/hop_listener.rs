@@ -27,7 +27,7 @@ use crate::downstream::hop::handshake::{Answer, Context, Frame, Header, PassedCl
 use crate::downstream::hop::{passed_member, receive};
 use crate::downstream::listening::{ACCEPT_PAUSE, is_connection_error};
 use crate::protocol::tcp_socket::TcpSocket;
-use crate::state::context::{Client, OpenConnection, TerminatedTls, Worker};
+use crate::state::context::{Arrival, Client, OpenConnection, TerminatedTls, Worker};
 use crate::tenancy::shares::FRONT_TENANT;
 
 /// Connections of a worker that have not ended their handshake.
@@ -196,7 +196,7 @@ impl HopListener {
             OpenConnection::admit(worker, &socket, passed.peer)
         };
         let open = admitted.map_err(|cause| {
-            worker.limit_reached(&socket.gateway, passed.peer, cause);
+            worker.limit_reached(Arrival::new(&socket, passed.peer), cause);
             Answer::Full
         })?;
         let state = open.state();

@@ -15,7 +15,7 @@ use crate::downstream::acceptor::Acceptor;
 use crate::downstream::connection;
 use crate::protocol::tcp_socket::TcpSocket;
 use crate::state::context::{
-    Client, CloseMode, OpenConnection, Phase, Socket, SocketSpec, TerminatedTls, Worker,
+    Arrival, Client, CloseMode, OpenConnection, Phase, Socket, SocketSpec, TerminatedTls, Worker,
 };
 
 /// Connections that a socket accepts in one turn of its tenant.
@@ -200,7 +200,7 @@ fn admit(worker: &Rc<Worker>, socket: &Rc<Socket>, stream: TcpSocket, peer: Sock
                 tokio::task::spawn_local(queue.schedule(connection::serve(open, client, stream)));
             state.set_task(task.abort_handle(), Some(descriptor));
         }
-        Err(cause) => worker.limit_reached(&socket.gateway, peer, cause),
+        Err(cause) => worker.limit_reached(Arrival::new(socket, peer), cause),
     }
     worker.open_connections.balance(worker);
 }

@@ -22,7 +22,7 @@ use crate::downstream::delivery::{Content, Delivery};
 use crate::protocol::tcp_state::{TcpProbe, keep_alive};
 use crate::protocol::transport::Transport;
 use crate::protocol::tunnel_stream::TunnelStream;
-use crate::request::log::TunnelRecord;
+use crate::request::log::{self, TunnelRecord};
 use crate::state::context::{Client, Phase};
 use crate::upstream::{
     Addresses, BackendHandle, ConnectError, OpenError, RawConnection, choose_backend, fail_over,
@@ -35,30 +35,29 @@ const ATTEMPTS_MAX: usize = 3;
 /// for this time: more likely between two exchanges than within one.
 const LAST_PAUSE: Duration = Duration::from_secs(1);
 
-/// Whether a rule leads connections of `listener` with this server name to an endpoint.
-///
-/// # Errors
-/// Why [`serve`] would close the connection.
-pub(crate) fn check(
-    client: &Client,
-    listener: &ListenerKey,
-    server_name: Option<&str>,
-) -> Result<(), ConnectionCause> {
+/// Whether a rule leads connections of `listener` with this server name to an endpoint. If not, it
+/// reports why [`serve`] would close the connection.
+pub(crate) fn check(client: &Client, listener: &ListenerKey, server_name: &str) -> bool {
     let table = client.socket.gateway.table.load();
-    let rule = table.stream_rule(listener, server_name.unwrap_or_default());
-    let rule = rule.ok_or(ConnectionCause::NoRoute)?;
-    let mut cause = ConnectionCause::InvalidBackend;
-    for (backend, weight) in rule.backends() {
-        match backend {
-            Some(backend) if weight > 0 && (backend.has_endpoints() || backend.is_asleep()) => {
-                return Ok(());
+    let mut arrival = client.arrival().with_name(server_name);
+    let mut cause = ConnectionCause::NoRoute;
+    if let Some(rule) = table.stream_rule(listener, server_name) {
+        (cause, arrival.route) = (ConnectionCause::InvalidBackend, Some(&rule.route));
+        for (backend, weight) in rule.backends() {
+            match backend {
+                Some(backend) if weight > 0 && (backend.has_endpoints() || backend.is_asleep()) => {
+                    return true;
+                }
+                Some(backend) if weight > 0 => {
+                    (cause, arrival.backend) = (ConnectionCause::NoEndpoint, Some(backend.key()));
+                }
+                _ => {}
             }
-            Some(_) if weight > 0 => cause = ConnectionCause::NoEndpoint,
-            _ => {}
         }
+        rule.counters.count(true, false);
     }
-    rule.counters.count(true, false);
-    Err(cause)
+    log::connection_failed(&client.worker, arrival, cause, None);
+    false
 }
 
 /// Bytes that were read from the client and belong to the tunnel.
@@ -106,6 +105,8 @@ pub(crate) async fn serve<S: TunnelStream>(
             .and_then(|rule| pick(client, &table, listener, rule));
         (rule.cloned(), backend.cloned())
     };
+    let route = rule.as_ref().map(|rule| &rule.route);
+    record.routed(name, route, backend.as_ref().ok());
     let opened = match backend {
         Ok(backend) => {
             let own = if client.socket.is_passed {
@@ -127,6 +128,11 @@ pub(crate) async fn serve<S: TunnelStream>(
         }
         Err(cause) => Err(cause),
     };
+    if let Ok((_, backend)) = &opened {
+        // Another backend can have taken over.
+        record.routed(name, route, Some(backend));
+        record.served();
+    }
     if let Some(rule) = &rule {
         let cause = opened.as_ref().err();
         rule.counters.count(

@@ -4,20 +4,24 @@ mod line;
 
 use std::borrow::Borrow;
 use std::error::Error;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use api::{ObjectKey, RouteKey};
+use api::{BackendKey, ObjectKey, RouteKey};
+use api_snapshot::responses::Sample;
 use http::StatusCode;
 
 pub(crate) use self::line::{Line, X_REQUEST_ID};
 use crate::base::cause::{Cause, ConnectionCause};
+use crate::base::responses::RequestTarget;
 use crate::base::stats::KnownMethod;
-use crate::state::context::{Client, Connection, RemoteMember, Worker};
+use crate::state::context::{
+    Arrival, Client, Connection, RemoteMember, WithoutRule, Worker, unix_millis,
+};
 use crate::state::gateway::Gateway;
 use crate::tenancy::sli::Fault;
+use crate::upstream::BackendHandle;
 
 /// The record of a tunnel. Dropping it writes the log line and counts the tunnel's failure, if it has one.
 pub(crate) struct TunnelRecord<'a> {
@@ -30,6 +34,16 @@ pub(crate) struct TunnelRecord<'a> {
     pub(crate) line: Option<Box<TunnelLine>>,
     /// The line of the request that has opened the tunnel. It is logged instead of `line`.
     request: Option<Box<Line>>,
+    /// `None` for the tunnel of a request, which its HTTP rule has counted.
+    destination: Option<Box<Destination>>,
+}
+
+/// Where a connection or a flow of datagrams is routed.
+struct Destination {
+    server_name: String,
+    route: Option<RouteKey>,
+    backend: Option<BackendKey>,
+    is_counted: bool,
 }
 
 /// Fields that only the log needs.
@@ -56,6 +70,7 @@ impl<'a> TunnelRecord<'a> {
             bytes_sent: 0,
             line: client.worker.logs_access().then(Box::default),
             request: None,
+            destination: None,
         }
     }
 
@@ -71,6 +86,40 @@ impl<'a> TunnelRecord<'a> {
         record.line = None;
         record.request = request;
         record
+    }
+
+    /// Notes the result of the routing, so that the route counts the tunnel.
+    pub(crate) fn routed(
+        &mut self,
+        server_name: &str,
+        route: Option<&RouteKey>,
+        backend: Option<&BackendHandle>,
+    ) {
+        self.destination = Some(Box::new(Destination {
+            server_name: server_name.to_owned(),
+            route: route.cloned(),
+            backend: backend.map(|backend| backend.key().clone()),
+            is_counted: false,
+        }));
+    }
+
+    /// Counts the tunnel as served, once. It can last for days, so its end would be too late.
+    pub(crate) fn served(&mut self) {
+        if let Some(destination) = &mut self.destination
+            && !std::mem::replace(&mut destination.is_counted, true)
+        {
+            self.client.worker.count_served_connection(self.arrival());
+        }
+    }
+
+    fn arrival(&self) -> Arrival<'_> {
+        let mut arrival = self.client.arrival();
+        if let Some(destination) = &self.destination {
+            arrival.server_name = &destination.server_name;
+            arrival.route = destination.route.as_ref();
+            arrival.backend = destination.backend.as_ref();
+        }
+        arrival
     }
 
     /// Counts bytes from the client and to it.
@@ -97,8 +146,11 @@ impl Drop for TunnelRecord<'_> {
         if self.client.state.is_cut_off() {
             self.cause.get_or_insert(ConnectionCause::TunnelDrained);
         }
-        if let Some(cause) = self.cause {
-            self.client.worker.stats.connection_failed(cause);
+        let worker = &self.client.worker;
+        match self.cause {
+            Some(cause) => worker.count_failed_connection(self.arrival(), cause, None),
+            // A flow of datagrams needs no reply.
+            None => self.served(),
         }
         if let Some(line) = self.request.take() {
             tracing::info!(
@@ -176,12 +228,12 @@ pub(crate) fn micros(duration: Duration) -> u64 {
 /// Counts and logs a connection that the proxy ended or did not serve.
 pub(crate) fn connection_failed(
     worker: &Worker,
-    gateway: &Gateway,
-    peer: SocketAddr,
+    arrival: Arrival<'_>,
     cause: ConnectionCause,
     error: Option<&(dyn Error + 'static)>,
 ) {
-    worker.stats.connection_failed(cause);
+    worker.count_failed_connection(arrival, cause, error);
+    let Arrival { gateway, peer, .. } = arrival;
     if !worker.logs_access() || !cause.is_logged() {
         tracing::debug!(gateway = gateway.label, %peer, flag = cause.flag(), error, "connection failed");
         return;
@@ -215,8 +267,11 @@ pub(crate) fn connection_without_shard(
     waited: Option<Duration>,
 ) {
     let cause = ConnectionCause::NoShard;
-    client.worker.stats.connection_failed(cause);
-    if client.worker.logs_access() {
+    let (worker, stand_in) = (&client.worker, remote.stand_in(&client.worker));
+    let mut arrival = client.arrival().with_name(server_name);
+    arrival.gateway = stand_in.as_deref().unwrap_or(arrival.gateway);
+    worker.count_failed_connection(arrival, cause, None);
+    if worker.logs_access() {
         tracing::info!(
             target: "access",
             gateway = %remote.member.key.whole(),
@@ -236,6 +291,26 @@ pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
         gateway, worker, ..
     } = connection;
     worker.stats.refused(cause);
+    let request = WithoutRule {
+        host: connection.server_name.as_deref().unwrap_or_default(),
+        status: cause.status(),
+        cause: Some(cause),
+        is_failure: false,
+        latency: Duration::ZERO,
+    };
+    connection.count_without_rule(&request, || {
+        let mut target = RequestTarget::EMPTY;
+        target.set(request.host, "");
+        Sample {
+            at_ms: unix_millis(),
+            method: KnownMethod::OTHER.label().to_owned(),
+            url: target.url(connection.tls, connection.public_port),
+            client: connection.peer.ip(),
+            latency_ms: 0,
+            policy: None,
+            error: None,
+        }
+    });
     gateway.own.count_request(worker.index, None, false);
     connection.queue.count_request();
     connection

@@ -208,14 +208,16 @@ fn route_request(
     record: &mut RequestRecord,
 ) -> Result<ReadyOrPending, Failed> {
     let early = |cause| (cause, None);
-    connection
-        .begin_request(record.started)
-        .map_err(|refusal| match refusal {
-            Refusal::Limit(limit) => early(record.refused(limit)),
-            Refusal::OtherTenant => early(Cause::Misdirected),
-            Refusal::NoShard => early(record.found_no_shard()),
-        })?;
-    admit_if_tenant_is_known(connection, record).map_err(early)?;
+    let admitted = match connection.begin_request(record.started) {
+        Ok(()) => admit_if_tenant_is_known(connection, record),
+        Err(Refusal::Limit(limit)) => Err(record.refused(limit)),
+        Err(Refusal::OtherTenant) => Err(Cause::Misdirected),
+        Err(Refusal::NoShard) => Err(record.found_no_shard()),
+    };
+    if let Err(cause) = admitted {
+        record.note_unchecked_target(&parts);
+        return Err(early(cause));
+    }
     let body = body.map_err(early)?;
     if let Some(line) = &mut record.line {
         line.upload = body.progress();

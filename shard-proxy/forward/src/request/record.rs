@@ -5,15 +5,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::thread::LocalKey;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use api::{BackendKey, ObjectKey};
 use api_snapshot::responses::Sample;
 use api_telemetry::metrics::DurationHistogram;
 use http::{HeaderMap, StatusCode};
 use shard_proxy_table::Rule;
-use shard_proxy_table::head::Headers;
 use shard_proxy_table::head::request::Parts;
+use shard_proxy_table::head::{AsValue, Headers};
 use shard_proxy_table::step::{Permit, ResponseHooks};
 
 use crate::base::cause::Cause;
@@ -26,7 +26,7 @@ use crate::request::footprint;
 use crate::request::log::{Line, TunnelRecord, micros, policy_name, route_name};
 use crate::request::processor::AwaitingResponse;
 use crate::request::span::{Ended, RequestSpan};
-use crate::state::context::{Client, Connection, Protocol};
+use crate::state::context::{Client, Connection, Protocol, WithoutRule, unix_millis};
 use crate::tenancy::budget::Limit;
 use crate::tenancy::sli::Fault;
 use crate::tenancy::throttle::Throttle;
@@ -122,12 +122,13 @@ impl responses::RequestDetails for RequestRecord {
     fn sample(&self) -> Sample {
         let connection = &self.connection;
         Sample {
-            at_ms: UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64,
+            at_ms: unix_millis(),
             method: self.method.label().to_owned(),
             url: self.target.url(connection.tls, connection.public_port),
             client: self.forwarded_client.unwrap_or(connection.peer.ip()),
             latency_ms: self.latency.as_millis().try_into().unwrap_or(u32::MAX),
             policy: self.policy.as_deref().cloned(),
+            error: None,
         }
     }
 }
@@ -294,6 +295,8 @@ impl RequestRecord {
                 latency: self.latency,
             };
             worker.stats.responses.lock().count(rule, self, finished);
+        } else {
+            self.count_without_rule(status, fault.is_some());
         }
         gateway.count(guest.as_deref(), |traffic| {
             traffic.count_request(worker.index, fault, is_slow);
@@ -337,6 +340,42 @@ impl RequestRecord {
         {
             self.observe(&durations.added, *added);
             self.observe(&durations.backend, *backend);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn count_without_rule(&self, status: StatusCode, is_failure: bool) {
+        let (connection, host) = (&self.connection, self.target.host());
+        let request = WithoutRule {
+            host,
+            status,
+            cause: self.cause,
+            is_failure,
+            latency: self.latency,
+        };
+        connection.count_without_rule(&request, || {
+            let mut sample = responses::RequestDetails::sample(self);
+            // The owner of the listener reads the sample, but the request can be meant for a guest or
+            // for a member of the shared address.
+            if connection.gateway.has_guests() || connection.gateway.is_front() {
+                let mut target = RequestTarget::EMPTY;
+                target.set(host, "/*");
+                sample.url = target.url(connection.tls, connection.public_port);
+            }
+            sample
+        });
+    }
+
+    /// Notes the target of a request that is refused before its head is checked, so that the refusal
+    /// counts for its listener.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn note_unchecked_target(&mut self, parts: &Parts) {
+        if let Some(authority) = crate::host::authority(parts)
+            && let Some(host) = crate::host::matched(authority.as_value())
+        {
+            self.target.set(&host, parts.uri.path());
         }
     }
 

@@ -1,6 +1,7 @@
 //! The state that the tasks of a worker share: the worker itself, a socket, a client connection.
 
 mod connection;
+mod endings;
 mod front_sockets;
 mod guests;
 mod host_routing;
@@ -42,6 +43,7 @@ use crate::tenancy::shares::{Shares, Tenant};
 use crate::upstream::Pools;
 
 pub(crate) use self::connection::{Connection, Protocol, Refusal};
+pub(crate) use self::endings::{Arrival, WithoutRule, unix_millis};
 use self::front_sockets::{FrontSocket, FrontSockets};
 pub(crate) use self::kept_hops::{Hop, HopTarget, Kept, KeptHops, PortPolicy, SharedHop};
 use self::member_views::MemberViews;

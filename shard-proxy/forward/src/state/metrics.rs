@@ -203,7 +203,9 @@ impl Source for PlaneMetrics {
             let labels = [("result", result.label())];
             sink.counter(names::MIRRORED_REQUESTS, &labels, count);
         }
-        let omitted = self.workers.iter().map(|of| of.responses.lock().omitted);
+        let workers = self.workers.iter();
+        let omitted =
+            workers.map(|worker| worker.responses.lock().omitted + worker.listeners.lock().omitted);
         sink.counter(names::RESPONSES_OMITTED, &[], omitted.sum());
         let ejections = [
             ("connect", &self.ejections.by_connect),

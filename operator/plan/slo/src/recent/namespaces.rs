@@ -160,6 +160,7 @@ mod tests {
                 routes: vec![(0, RouteKey::http("guest", "shop"), requests(35))],
                 of_guests: Vec::new(),
                 responses: Vec::new(),
+                listeners: Vec::new(),
             };
             recent.add(ShardId(0), &batch);
         }
@@ -204,6 +205,7 @@ mod tests {
             routes: Vec::new(),
             of_guests: Vec::new(),
             responses: Vec::new(),
+            listeners: Vec::new(),
         };
         recent.add(ShardId(0), &batch);
         let kept = recent.namespaces.days.len();

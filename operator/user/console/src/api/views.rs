@@ -175,6 +175,14 @@ pub(super) async fn problems(
     list(&state, &user, "object-problems", &query?.0).await
 }
 
+pub(super) async fn incidents(
+    State(state): Shared,
+    Extension(user): CurrentUser,
+    query: ListParameters,
+) -> Result<Response> {
+    list(&state, &user, "incidents", &query?.0).await
+}
+
 pub(super) async fn tenants(
     State(state): Shared,
     Extension(user): CurrentUser,

@@ -77,7 +77,8 @@ pub(super) fn traffic_of(objects: &Objects<'_>, scope: &Scope) -> Traffic {
 }
 
 fn combine(mut checked: Vec<ObjectHealth>, unchecked: usize) -> TenantHealth {
-    checked.sort_by_key(|object| Reverse(severity(object.health.state)));
+    checked
+        .sort_by_key(|object| Reverse((object.health.is_failing, severity(object.health.state))));
     let worst = checked.first().map(|object| object.health.state);
     checked.retain(|object| object.health.state != State::Live);
     TenantHealth {

@@ -198,7 +198,7 @@ fn every_flag_of_the_access_log_is_explained() {
     let page = read("docs/reference/response-flags.md");
     for source in [
         "shard-proxy/table/src/message/cause.rs",
-        "shard-proxy/forward/src/base/cause.rs",
+        "shard-proxy/table/src/message/connection_cause.rs",
     ] {
         let text = read(source);
         let rows = text

@@ -95,7 +95,9 @@ impl DataPlane {
         {
             return meter.usage.requests.take();
         }
-        if !std::mem::take(&mut meter.has_unbatched) {
+        let workers = || self.metrics.workers.iter();
+        let has_listener_counts = workers().any(|worker| !worker.listeners.lock().is_empty());
+        if !std::mem::take(&mut meter.has_unbatched) && !has_listener_counts {
             return None;
         }
         let stand_ins = self.members.stand_ins.all();
@@ -117,7 +119,7 @@ impl DataPlane {
             gateway.own.mark_unread();
             meter.has_unbatched = true;
         }
-        if new.is_empty() {
+        if new.is_empty() && !has_listener_counts {
             return None;
         }
         meter.batched_at = Some(Instant::now());
@@ -135,8 +137,9 @@ impl DataPlane {
             tables.push(gateway.table.load_full());
         }
         drop(gateways);
-        let workers = self.metrics.workers.iter();
-        let responses = Vec::from_iter(workers.map(|worker| worker.responses.lock().take()));
+        let responses = Vec::from_iter(workers().map(|worker| worker.responses.lock().take()));
+        let counts = workers().flat_map(|worker| worker.listeners.lock().take());
+        batch.listeners = super::listener_counts::select(counts);
         let has_ejections = self.backends.ejections().now() > 0;
         super::routes::add_to(&mut batch, &tables, &responses, has_ejections);
         Some(batch.into())

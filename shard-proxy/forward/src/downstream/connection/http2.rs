@@ -150,15 +150,17 @@ pub(super) async fn serve(
         End::Protocol(Ok(())) | End::Idle { .. } | End::Dropped(None) => {}
         End::Protocol(Err(limit @ Error::Limit(_))) => {
             let cause = ConnectionCause::Http2Limit;
-            log::connection_failed(worker, gateway, *peer, cause, Some(limit));
+            log::connection_failed(worker, connection.arrival(), cause, Some(limit));
         }
         End::Protocol(Err(error)) => {
             tracing::debug!(gateway = gateway.label, %peer, %error, "connection ended");
         }
         End::Dropped(Some(ConnectionCause::Unread)) => {
-            worker.limit_reached(gateway, *peer, ConnectionCause::Unread);
+            worker.limit_reached(connection.arrival(), ConnectionCause::Unread);
         }
-        End::Dropped(Some(cause)) => log::connection_failed(worker, gateway, *peer, *cause, None),
+        End::Dropped(Some(cause)) => {
+            log::connection_failed(worker, connection.arrival(), *cause, None);
+        }
     }
     let closing = Box::pin(close(driver, watch, end));
     // The requests learn of the end, and record it.

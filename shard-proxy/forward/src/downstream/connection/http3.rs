@@ -13,7 +13,9 @@ use std::time::Instant;
 use quinn_proto::ConnectionError;
 
 use super::http2::{Requests, stream};
-use super::{Selected, keep_certificates, phase_lasts, port_policy, report, select_listener};
+use super::{
+    Selected, keep_certificates, phase_lasts, port_policy, report, report_failure, select_listener,
+};
 use crate::base::cause::{ConnectionCause, ConnectionFailure};
 use crate::downstream::quic::{self, Admitted, Chooser, Driver, Refusal};
 use crate::protocol::http3::{Code, Ended, Limits, SharedSession};
@@ -46,9 +48,7 @@ pub(crate) async fn serve(open: OpenConnection, client: Client, mut admitted: Ad
     });
     let served = match &counted {
         Some(Err(cause)) => {
-            client
-                .worker
-                .limit_reached(&client.socket.gateway, client.peer, *cause);
+            client.worker.limit_reached(client.arrival(), *cause);
             Ok(())
         }
         _ => match Box::pin(handshake(&client, &mut admitted)).await {
@@ -77,7 +77,12 @@ async fn handshake(
     };
     let failed = |error| match choice.take() {
         Some(Choice::Refused(failure)) => failure,
-        chosen => Some(handshake_failure(error, chosen.is_some())),
+        Some(Choice::Served(client, server_name)) => {
+            let name = server_name.as_deref().unwrap_or_default();
+            report_failure(&client, name, &handshake_failure(error, true));
+            None
+        }
+        None => Some(handshake_failure(error, false)),
     };
     let accepted = quic::with_chooser(&chooser, || admitted.accept(config));
     let accepted = accepted.map_err(|error| failed(Ended::Quic(error)))?;
@@ -106,11 +111,10 @@ async fn handshake(
         return Err(Some(ConnectionCause::Tls.into()));
     };
     let chain = driver.shared().peer_certificates();
-    keep_certificates(
-        &client,
-        server_name.as_deref().unwrap_or_default(),
-        chain.as_deref(),
-    );
+    let name = server_name.as_deref().unwrap_or_default();
+    keep_certificates(&client, name, chain.as_deref());
+    let arrival = client.arrival().with_name(name);
+    client.worker.count_served_connection(arrival);
     Ok((driver, client, server_name))
 }
 
@@ -192,7 +196,6 @@ impl Drop for DeliveryWatch<'_> {
             worker,
             gateway,
             state,
-            peer,
             ..
         } = self.connection;
         if self.shared.is_delivering() && !state.is_loss_reported.get() {
@@ -204,8 +207,7 @@ impl Drop for DeliveryWatch<'_> {
             }
             crate::request::log::connection_failed(
                 worker,
-                gateway,
-                *peer,
+                self.connection.arrival(),
                 ConnectionCause::Undelivered,
                 None,
             );

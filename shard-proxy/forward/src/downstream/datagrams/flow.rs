@@ -185,6 +185,7 @@ async fn relay(
         line.route = Some((rule.route.clone(), rule.index));
     }
     let backend = tunnel::pick(client, &table, &listener.key, rule);
+    record.routed("", Some(&rule.route), backend.ok());
     if let Err(ConnectionCause::InvalidBackend) = backend {
         // Its share of the flows is dropped. The next datagram of the client would select another backend.
         tokio::time::sleep(DROPPED_FOR).await;
@@ -226,6 +227,7 @@ async fn relay(
         }
         if let Ok(bytes) = forward_reply(udp_port, flow, socket) {
             in_flight.answered();
+            record.served();
             record.passed(flow.received_bytes.take(), bytes);
         }
     }

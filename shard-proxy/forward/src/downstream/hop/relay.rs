@@ -144,8 +144,8 @@ impl<S: TunnelStream> Drop for Ends<'_, S> {
         set_reset_on_close(self.hop.stream.socket(), true);
         // The serving shard reports all other ends. It takes this one for that of the client.
         if client.state.is_cut_off() {
-            let (front, cause) = (&client.socket.gateway, ConnectionCause::TunnelDrained);
-            log::connection_failed(&client.worker, front, client.peer, cause, None);
+            let cause = ConnectionCause::TunnelDrained;
+            log::connection_failed(&client.worker, client.arrival(), cause, None);
         }
     }
 }

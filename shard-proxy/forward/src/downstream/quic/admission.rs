@@ -20,7 +20,7 @@ use crate::base::cause::ConnectionCause;
 use crate::base::config::ForwardConfig;
 use crate::base::quic_events::QuicEvent;
 use crate::protocol::http3::{Congestion, SharedSession};
-use crate::state::context::{Client, OpenConnection, Phase, Socket, TerminatedTls};
+use crate::state::context::{Arrival, Client, OpenConnection, Phase, Socket, TerminatedTls};
 use crate::state::gateway::Gateway;
 
 /// Silence after which a client with a running request counts as gone, in addition to the time for a PING.
@@ -92,7 +92,7 @@ impl QuicPort {
                 let task = tokio::task::spawn_local(queue.schedule(serving));
                 state.set_task(task.abort_handle(), None);
             }
-            Err(cause) => worker.limit_reached(&socket.gateway, peer, cause),
+            Err(cause) => worker.limit_reached(Arrival::new(&socket, peer), cause),
         }
         worker.open_connections.balance(worker);
     }

@@ -15,13 +15,12 @@ use std::time::{Duration, Instant};
 use tokio::task::AbortHandle;
 
 use super::seat::{NoSeat, Seat};
-use super::{Socket, Worker};
+use super::{Arrival, Socket, Worker};
 use crate::base::cause::ConnectionCause;
 use crate::base::config::ForwardConfig;
 use crate::protocol::client_certificates::ForwardedChain;
 use crate::protocol::http2::HeldBytes;
 use crate::protocol::negotiated_tls::NegotiatedTls;
-use crate::state::gateway::Gateway;
 use crate::tenancy::guests::Guest;
 use crate::tenancy::scheduler::MixedTask;
 use crate::tenancy::shares::Tenant;
@@ -283,7 +282,7 @@ impl ConnectionState {
     fn close(&self, worker: &Worker, cause: ConnectionCause) {
         if let Some(task) = self.task.take() {
             task.abort();
-            worker.limit_reached(&self.socket.gateway, self.peer, cause);
+            worker.limit_reached(Arrival::new(&self.socket, self.peer), cause);
         }
     }
 }
@@ -357,14 +356,10 @@ impl OpenConnections {
 impl Worker {
     /// Counts a connection that was refused or closed because of a limit. Logs it at most once in [`LOG_PAUSE`] for each cause,
     /// because an attack causes thousands.
-    pub(crate) fn limit_reached(
-        &self,
-        gateway: &Gateway,
-        peer: SocketAddr,
-        cause: ConnectionCause,
-    ) {
-        self.stats.connection_failed(cause);
+    pub(crate) fn limit_reached(&self, arrival: Arrival<'_>, cause: ConnectionCause) {
+        self.count_failed_connection(arrival, cause, None);
         if self.limits_logged[cause as usize].permits(LOG_PAUSE) {
+            let Arrival { gateway, peer, .. } = arrival;
             let tenant = &gateway.tenant.load().id;
             tracing::warn!(%tenant, gateway = gateway.label, %peer, flag = cause.flag(), "client connection closed because of a limit or a policy");
         }

@@ -126,7 +126,11 @@ readyEndpoints: number | null,
 /**
  * All endpoints; `None` outside the reader's namespaces.
  */
-endpoints: number | null, };
+endpoints: number | null,
+/**
+ * Whether many requests of one of the reader's routes fail for it.
+ */
+isFailing: boolean, };
 
 /**
  * The requests of a route that were meant for one backend.
@@ -523,7 +527,7 @@ gateways: Array<Answer>,
 omittedGateways: number, };
 
 /**
- * A request with an error. It has no query, no header and no body.
+ * A request or a connection with an error. It has no query, no header and no body.
  */
 export type FailedRequest = {
 /**
@@ -535,11 +539,11 @@ atMs: number,
  */
 gateway: string,
 /**
- * `_OTHER` for an unusual one.
+ * `_OTHER` for an unusual one; empty for a connection.
  */
 method: string,
 /**
- * A segment of the path that can be a credential is `*`.
+ * A segment of the path that can be a credential is `*`. A connection has `tls`, `tcp` or `udp`, its server name and its port.
  */
 url: string,
 /**
@@ -557,7 +561,11 @@ response: Response,
 /**
  * The policy that has refused it. Outside the reader's namespaces, its namespace and name are empty.
  */
-policy: ObjectRef | null, };
+policy: ObjectRef | null,
+/**
+ * The error that has ended a connection.
+ */
+error: string | null, };
 
 /**
  * A field of a policy that is in effect. Its value can name a Secret, but never has the content of one.
@@ -624,7 +632,15 @@ object: ObjectRef | null,
 /**
  * One of the requests.
  */
-request: FailedRequest | null, };
+request: FailedRequest | null,
+/**
+ * Whether it can be harmless, as slow responses or requests for an unknown host can.
+ */
+isWarning: boolean,
+/**
+ * The cause that it can share with other objects.
+ */
+group: ProblemCause, };
 
 /**
  * One Gateway, from its listeners to its endpoints.
@@ -657,7 +673,11 @@ backends: Array<BackendNode>,
 /**
  * The last 5 minutes, oldest first. A new leader begins with none.
  */
-history: Array<Sample>, };
+history: Array<Sample>,
+/**
+ * For each listener of the reader with recent clients or samples: what no route has counted.
+ */
+responses: Array<ListenerResponses>, };
 
 /**
  * A Gateway in a list.
@@ -732,7 +752,15 @@ hold: Hold | null,
 /**
  * Set if an earlier version is served for any cause, or if a hold has ended.
  */
-version?: VersionRecord, };
+version?: VersionRecord,
+/**
+ * The problems that its traffic and its shards show. The response to a receipt has none.
+ */
+findings: Array<Finding>,
+/**
+ * Whether many of its clients fail, or none of its shards reports.
+ */
+isFailing: boolean, };
 
 /**
  * An object with the reason of its condition.
@@ -792,6 +820,39 @@ from: ObjectRef | null,
  * The route that would have them, in the same form.
  */
 to: ObjectRef | null, };
+
+/**
+ * The reader's problems that have the same cause at the same time.
+ */
+export type Incident = {
+/**
+ * Their cause.
+ */
+cause: ProblemCause,
+/**
+ * When the leader first saw one of them, in milliseconds since the Unix epoch.
+ */
+sinceMs: number,
+/**
+ * When it last saw one; `None` while the incident is open.
+ */
+endedMs: number | null,
+/**
+ * Whether it is open, although no problem shows at this moment.
+ */
+isRecovering: boolean,
+/**
+ * The last text of each problem, the current ones first; at most 20.
+ */
+problems: Array<ObjectProblem>,
+/**
+ * The number of further problems.
+ */
+moreProblems: number,
+/**
+ * The last change in their namespaces within the 15 minutes before it began.
+ */
+change: Change | null, };
 
 /**
  * An Ingress of any class.
@@ -865,9 +926,13 @@ object?: string,
  */
 tenant?: string,
 /**
- * Only objects with a problem.
+ * Only objects with a problem, or only open incidents.
  */
 failing?: boolean,
+/**
+ * Of the problems, only the notes or only the errors.
+ */
+notes?: boolean,
 /**
  * The position of the first item; default: 0.
  */
@@ -921,6 +986,19 @@ served: boolean,
  * The certificates that it serves.
  */
 certificates: Array<Certificate>, };
+
+/**
+ * The clients of a listener that have reached no route, and its TLS handshakes.
+ */
+export type ListenerResponses = {
+/**
+ * As in [`Listener`](crate::Listener); `None` for the clients whose host has no listener, or is not known.
+ */
+listener: string | null,
+/**
+ * What they have got.
+ */
+responses: Responses, };
 
 /**
  * The ways to log in. Both are false without a login.
@@ -1100,7 +1178,15 @@ error: boolean,
 /**
  * Whether it is about the requests of the last minute. The manifest can be valid.
  */
-isTraffic: boolean, };
+isTraffic: boolean,
+/**
+ * Set for a problem of a namespace that has no object.
+ */
+namespace: string | null,
+/**
+ * The cause that it can share with other problems.
+ */
+group: ProblemCause, };
 
 /**
  * An object of one of the kinds that Shardway reads.
@@ -1321,6 +1407,23 @@ lostRestrictions: Array<LostRestriction>,
 incomplete: string | null, };
 
 /**
+ * What several problems can have in common.
+ */
+export type ProblemCause = {
+/**
+ * One line without numbers.
+ */
+title: string,
+/**
+ * Whether only the platform team can remove it.
+ */
+isPlatform: boolean,
+/**
+ * The name of a page in `runbooks/`, such as `undo-a-change.md`.
+ */
+runbook: string, };
+
+/**
  * A limit for the number of objects.
  */
 export type Quota = {
@@ -1413,7 +1516,7 @@ headers: Array<string>, };
  */
 export type Response = {
 /**
- * 499 if the client left before the response.
+ * 499 if the client left before the response; 0 for a connection.
  */
 status: number,
 /**
@@ -1421,7 +1524,7 @@ status: number,
  */
 grpcStatus: number | null,
 /**
- * The response flag, if the shard has answered or ended the request.
+ * The response flag or the connection flag, if the shard has answered or ended it.
  */
 flag: string | null,
 /**
@@ -1459,7 +1562,7 @@ count: number, };
  */
 export type Responses = {
 /**
- * All requests. At a limit, `counts` has fewer.
+ * All requests or connections. At a limit, `counts` has fewer.
  */
 requests: number,
 /**

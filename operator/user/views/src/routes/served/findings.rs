@@ -89,7 +89,7 @@ impl ServedRoute {
             cause,
             fix: fix.to_owned(),
             object: Some(secret(key)),
-            request: None,
+            ..Finding::default()
         })
     }
 }
@@ -118,7 +118,8 @@ pub(super) fn shadowed_findings(
             ),
             fix: "make this match more specific, or remove the other one. Among equal matches, the older route and the earlier rule win".into(),
             object: Some(by).filter(|_| one.by.0 != one.rule.0),
-            request: None,
+            is_warning: true,
+            ..Finding::default()
         }
     })
 }

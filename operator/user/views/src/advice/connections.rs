@@ -1,0 +1,132 @@
+//! What each connection flag means.
+
+use api_admin::Runbook;
+use api_snapshot::responses::{Outcome, UnknownHost};
+use shard_proxy_table::message::{Cause, ConnectionCause};
+
+use super::{Advice, ErrorKind, Threshold, of_cause};
+
+/// `None` for a flag that this version does not know.
+pub(super) fn of(flag: &str, outcome: &Outcome) -> Option<Advice> {
+    let mut causes = ConnectionCause::ALL.iter().copied();
+    let cause = causes.find(|cause| cause.flag() == flag)?;
+    let is_named = outcome.unknown_host != Some(UnknownHost::Unnamed);
+    let (threshold, kind) = classify(cause, is_named);
+    let (cause, fix) = describe(cause);
+    Some(Advice {
+        cause,
+        fix,
+        threshold,
+        kind,
+    })
+}
+
+/// Scanners and the probes of load balancers send no server name, and fail all the time.
+fn classify(cause: ConnectionCause, is_named: bool) -> (Option<Threshold>, ErrorKind) {
+    use ConnectionCause as C;
+    let if_named = |threshold| is_named.then_some(threshold);
+    let (failure, refusal) = (Some(Threshold::FAILURE), Some(Threshold::REFUSAL));
+    match cause {
+        C::Limit | C::TenantLimit | C::Accept | C::Memory => {
+            (failure, ErrorKind::Platform(Runbook::PoolSaturated))
+        }
+        C::NoShard => (failure, ErrorKind::Platform(Runbook::ShardMissing)),
+        C::OverBudget => (failure, ErrorKind::Admission),
+        C::ClientLimit => (failure, ErrorKind::PortAdmission),
+        C::InvalidBackend | C::NoEndpoint | C::Overflow | C::ConnectFailed | C::AddressRefused => {
+            (failure, ErrorKind::Other)
+        }
+        C::ProxyProtocol => (refusal, ErrorKind::PortAdmission),
+        C::AddressDenied => (refusal, ErrorKind::Other),
+        C::Tls | C::TlsTimeout | C::TlsLeft => (if_named(Threshold::REFUSAL), ErrorKind::Handshake),
+        C::NoListener => (if_named(Threshold::UNKNOWN_HOST), ErrorKind::Unrouted),
+        C::NoRoute => (if_named(Threshold::REFUSAL), ErrorKind::Unrouted),
+        // These end a connection that was served.
+        C::NoRequest
+        | C::Resets
+        | C::Unread
+        | C::Http2Limit
+        | C::PingTimeout
+        | C::Undelivered
+        | C::TunnelBroken
+        | C::TunnelIdle
+        | C::TunnelDrained
+        | C::TunnelRevoked => (None, ErrorKind::Other),
+    }
+}
+
+fn describe(cause: ConnectionCause) -> (&'static str, &'static str) {
+    use ConnectionCause as C;
+    match cause {
+        C::Limit => (
+            "the shard has too many connections",
+            "ask the platform team for more shards",
+        ),
+        C::TenantLimit => of_cause(Cause::Overloaded),
+        C::Accept | C::Memory => of_cause(Cause::NoResources),
+        C::NoShard => of_cause(Cause::NoShard),
+        C::OverBudget => (
+            "a limit of the tenant for connections refuses the client",
+            "reuse connections, or ask the platform team to raise the limit in the Tenant",
+        ),
+        C::ClientLimit => (
+            "one client IP has too many connections",
+            "raise connectionsPerClient in a ClientPolicy. If it is the address of your load balancer, turn on the PROXY protocol",
+        ),
+        C::ProxyProtocol => (
+            "the PROXY header is missing or malformed, or its sender is not trusted",
+            "turn the PROXY protocol on or off in both the load balancer and the ClientPolicy, and trust the addresses of the load balancer",
+        ),
+        C::Tls => (
+            "the TLS handshake has failed",
+            "if the listener requires a client certificate, give the clients one from its CA. Otherwise, check the names, the chain and the expiry of the listener's certificate, and the TLS versions in its ClientPolicy",
+        ),
+        C::TlsTimeout => (
+            "the TLS handshake has taken too long",
+            "check the network to the clients, and the timeouts of the ClientPolicy",
+        ),
+        C::TlsLeft => (
+            "the client has left during the TLS handshake",
+            "unless it is a probe, check that clients trust the certificate of the listener",
+        ),
+        C::NoRequest => ("the client has sent no request in time", ""),
+        C::Resets => (
+            "the client has reset too many requests",
+            "correct the client",
+        ),
+        C::Unread => (
+            "the client has not read its responses",
+            "correct the client",
+        ),
+        C::Http2Limit => (
+            "the client has reached a limit of its HTTP/2 or HTTP/3 connection",
+            "correct the client",
+        ),
+        C::PingTimeout => ("the client has not answered a PING", ""),
+        C::Undelivered => ("the connection has ended before its last bytes arrived", ""),
+        C::NoListener => (
+            "no listener can serve this server name",
+            "check the hostnames of the listeners, and the status of the Gateway",
+        ),
+        C::NoRoute => (
+            "no route is attached to the listener for this connection",
+            "check parentRefs of the route, and for a TLSRoute its hostnames",
+        ),
+        C::AddressDenied => of_cause(Cause::AddressDenied),
+        C::InvalidBackend => of_cause(Cause::InvalidBackend),
+        C::NoEndpoint => of_cause(Cause::NoEndpoint),
+        C::Overflow => of_cause(Cause::Overflow),
+        C::ConnectFailed => of_cause(Cause::ConnectFailed),
+        C::AddressRefused => of_cause(Cause::AddressRefused),
+        C::TunnelBroken => ("the client or the backend has reset the connection", ""),
+        C::TunnelIdle => ("the connection was idle for too long", ""),
+        C::TunnelDrained => (
+            "the shard has ended the connection at the end of a drain",
+            "",
+        ),
+        C::TunnelRevoked => (
+            "no route leads to the backend of the connection any more",
+            "",
+        ),
+    }
+}

@@ -1,0 +1,253 @@
+//! The problems that the traffic of a route or a listener shows, in words.
+
+use api::{BackendKey, GatewayKey, Kind, ListenerKey, ObjectKey, RouteKey};
+use api_admin::{Finding, ProblemCause, Runbook, Scope};
+use api_snapshot::responses::{Outcome, UnknownHost};
+use api_snapshot::slo::DEFAULT_LATENCY_MS;
+use operator_slo::{KeptSample, Subject, Window};
+use operator_translate::{TenantSettings, hostname};
+
+use crate::advice::ErrorKind;
+use crate::frequent::{self, FrequentError};
+use crate::inspector::Objects;
+use crate::{gateways, references, responses};
+
+/// A finding, with what decides which other objects it concerns.
+pub(crate) struct Found {
+    pub(crate) finding: Finding,
+    pub(crate) kind: ErrorKind,
+    /// The backend whose requests fail.
+    pub(crate) failing_backend: Option<BackendKey>,
+}
+
+/// The problems of a subject, the worst first.
+pub(crate) fn of(objects: &Objects<'_>, scope: &Scope, subject: &Subject) -> Vec<Found> {
+    of_kinds(objects, scope, subject, |_| true)
+}
+
+/// As [`of`], without the work for the other kinds.
+pub(crate) fn of_kinds(
+    objects: &Objects<'_>,
+    scope: &Scope,
+    subject: &Subject,
+    is_wanted: fn(ErrorKind) -> bool,
+) -> Vec<Found> {
+    let recent = objects.planner.recent_responses();
+    let mut windows = [recent.last_minute(subject), recent.last_period(subject)];
+    if let Subject::Route(route) = subject
+        && !windows[0].outcomes.is_empty()
+    {
+        remove_former_backends(objects, route, &mut windows);
+    }
+    let [minute, newest] = &windows;
+    let samples = std::cell::LazyCell::new(|| responses::samples(objects, subject));
+    let errors = frequent::errors(minute, newest).into_iter();
+    let errors = errors.filter(|error| is_wanted(error.advice.kind));
+    let found = errors.filter_map(|error| {
+        let own = samples.iter().copied();
+        let mut own = own
+            .filter(|sample| sample.outcome == *error.outcome)
+            .peekable();
+        let sample = match subject {
+            // A problem ends with its correction.
+            Subject::Listener(gateway, Some(listener))
+                if error.outcome.unknown_host == Some(UnknownHost::Unrouted)
+                    && own.peek().is_some() =>
+            {
+                Some(own.find(|sample| !has_route_now(objects, gateway, listener, sample))?)
+            }
+            Subject::Listener(..) | Subject::Route(_) => own.next(),
+        };
+        Some(of_error(scope, subject, minute, &error, sample))
+    });
+    let mut found: Vec<_> = found.collect();
+    // A timeout is slow too, and says more.
+    if found.is_empty() && frequent::is_slow(minute, newest) {
+        found.push(of_slow_requests(objects, subject, minute));
+    }
+    found
+}
+
+/// Leaves out the backends that the route no longer has, so that a problem ends with its correction.
+fn remove_former_backends(objects: &Objects<'_>, route: &RouteKey, windows: &mut [Window]) {
+    let present = references::backends_of(objects.index(), route);
+    let is_former = |key: &BackendKey| {
+        let object = key.object();
+        let has_port = |port| object.kind != Kind::Service.name() || port == Some(key.port);
+        !present.iter().any(|backend| {
+            (&*backend.object.namespace, &*backend.object.name) == (&object.namespace, &object.name)
+                && has_port(backend.port)
+        })
+    };
+    for window in windows {
+        let outcomes = &mut window.outcomes;
+        let removed = outcomes.extract_if(.., |(outcome, _)| {
+            outcome.backend.as_ref().is_some_and(is_former)
+        });
+        let removed: u64 = removed.map(|(_, latencies)| latencies.count()).sum();
+        window.requests -= removed;
+        window.slow = window.slow.saturating_sub(removed);
+    }
+}
+
+/// Whether the listener has got a route for the host of a sample. Cost: O(routes of the Gateway).
+fn has_route_now(
+    objects: &Objects<'_>,
+    gateway: &GatewayKey,
+    listener: &ListenerKey,
+    sample: &KeptSample,
+) -> bool {
+    let (index, host) = (objects.index(), host_of(&sample.request.url));
+    let has_host = |route: &&RouteKey| {
+        let mut names = index
+            .indexed_route(route)
+            .into_iter()
+            .flat_map(|route| route.names.split(' '));
+        names.any(|name| hostname::covers(name, host))
+    };
+    let whole = gateway.whole();
+    let mut routes = index.routes_of_gateway(&whole).filter(has_host);
+    routes.any(|route| gateways::serving_listeners(objects, gateway, route).contains(listener))
+}
+
+fn host_of(url: &str) -> &str {
+    let (_, rest) = url.split_once("://").unwrap_or_default();
+    rest.split([':', '/']).next().unwrap_or_default()
+}
+
+fn of_error(
+    scope: &Scope,
+    subject: &Subject,
+    minute: &Window,
+    error: &FrequentError<'_>,
+    sample: Option<&KeptSample>,
+) -> Found {
+    let FrequentError {
+        outcome,
+        advice,
+        count,
+        eligible,
+        ..
+    } = error;
+    let request = sample.map(|sample| responses::failed_request(scope, sample));
+    let policy = request.as_ref().and_then(|request| request.policy.clone());
+    let mut cause = match subject {
+        Subject::Listener(_, Some(listener)) => format!("listener {}: ", listener.name),
+        Subject::Listener(_, None) | Subject::Route(_) => String::new(),
+    };
+    let backend = outcome.backend.as_ref().map(|key| format!(" for {key}"));
+    let (clients, result) = clients_and_result(outcome);
+    let share = match subject {
+        // The base is the traffic of the whole Gateway, which the owner of a ListenerSet may not see.
+        Subject::Listener(table, _) if !scope.contains(&table.namespace) => count.to_string(),
+        Subject::Listener(..) | Subject::Route(_) => format!("{count} of {eligible}"),
+    };
+    cause += &format!(
+        "{share} {clients}{} in the last minute {result}: {}",
+        backend.unwrap_or_default(),
+        advice.cause
+    );
+    match &policy {
+        Some(policy) if policy.name.is_empty() => {
+            cause += &format!(" (a {} of another namespace)", policy.kind);
+        }
+        Some(policy) => cause += &format!(" ({policy})"),
+        None => {}
+    }
+    let ejected = minute.ejected.keys().find(|(key, _)| {
+        outcome.is_failure
+            && outcome.backend.as_ref() == Some(key)
+            && scope.contains(&key.namespace)
+    });
+    cause.extend(ejected.map(|(_, address)| format!("; the endpoint {address} is ejected")));
+    if let (Subject::Listener(..), Some(request)) = (subject, &request) {
+        cause += &format!("; for example {}", request.url);
+        cause.extend(request.error.as_ref().map(|error| format!(" ({error})")));
+    }
+    let refusing_policy = sample.and_then(|sample| sample.request.policy.as_ref());
+    Found {
+        finding: Finding {
+            cause,
+            fix: advice.fix.to_owned(),
+            object: policy,
+            request,
+            is_warning: error.is_warning,
+            group: group(subject, error, refusing_policy),
+        },
+        kind: advice.kind,
+        failing_backend: outcome.backend.clone().filter(|_| outcome.is_failure),
+    }
+}
+
+/// Such as "requests" and "got 503 (UF)".
+fn clients_and_result(outcome: &Outcome) -> (&'static str, String) {
+    let flag = outcome.flag.as_ref().map(|flag| format!(" ({flag})"));
+    let flag = flag.unwrap_or_default();
+    match outcome.grpc_status {
+        _ if outcome.is_connection() => ("connections", format!("failed{flag}")),
+        Some(code) => ("requests", format!("got gRPC status {code}{flag}")),
+        None => ("requests", format!("got {}{flag}", outcome.status)),
+    }
+}
+
+/// One dead backend or authorizer is one cause, however many routes use it.
+fn group(subject: &Subject, error: &FrequentError<'_>, policy: Option<&ObjectKey>) -> ProblemCause {
+    let (outcome, text) = (error.outcome, error.advice.cause);
+    let runbook = if outcome.is_failure {
+        Runbook::FailingRequests
+    } else {
+        Runbook::UndoChange
+    };
+    match (error.advice.kind, &outcome.backend, policy) {
+        (ErrorKind::Platform(runbook), ..) => {
+            ProblemCause::of_platform(text, sentence(text), runbook)
+        }
+        (_, _, Some(policy)) => {
+            ProblemCause::of_tenant(format!("{text} {policy}"), sentence(text), runbook)
+        }
+        (_, Some(backend), None) if outcome.is_failure => {
+            let title = format!("The backend {backend} fails");
+            ProblemCause::of_tenant(title.clone(), title, runbook)
+        }
+        (_, _, None) => {
+            let id = format!("{text} {}", subject.namespace());
+            ProblemCause::of_tenant(id, sentence(text), runbook)
+        }
+    }
+}
+
+fn sentence(text: &str) -> String {
+    let (first, rest) = text.split_at_checked(1).unwrap_or(("", text));
+    first.to_ascii_uppercase() + rest
+}
+
+fn of_slow_requests(objects: &Objects<'_>, subject: &Subject, minute: &Window) -> Found {
+    let tenant = objects.index().tenant_of(subject.namespace());
+    let objective_ms = TenantSettings::of(objects.index(), &tenant).latency_ms();
+    let medians = minute.outcomes.iter().filter_map(|(outcome, latencies)| {
+        Some((latencies.quantile_ms(0.5)?, outcome.backend.as_ref()?))
+    });
+    let slowest = medians.max_by(|a, b| a.0.total_cmp(&b.0));
+    let title = match slowest {
+        Some((_, backend)) => format!("The backend {backend} is slow"),
+        None => format!("Requests in {} are slow", subject.namespace()),
+    };
+    let backend = slowest.map(|(_, backend)| format!("; the slowest backend is {backend}"));
+    Found {
+        finding: Finding {
+            cause: format!(
+                "{} of {} requests in the last minute were slower than the objective of {} ms{}",
+                minute.slow,
+                minute.requests,
+                objective_ms.unwrap_or(DEFAULT_LATENCY_MS),
+                backend.unwrap_or_default()
+            ),
+            fix: "find out why the backend is slow. If this is normal, ask the platform team to raise the latency objective in the Tenant".into(),
+            is_warning: true,
+            group: ProblemCause::of_tenant(title.clone(), title, Runbook::FailingRequests),
+            ..Finding::default()
+        },
+        kind: ErrorKind::Other,
+        failing_backend: None,
+    }
+}
