@@ -23,7 +23,7 @@ use crate::query::{Detail, Id, Objects};
 use crate::selection::Selection;
 use crate::store::{Store, try_add_ingress_statuses};
 use crate::terminal::{line, one_line, report};
-use crate::{events, output, secret};
+use crate::{events, health, output, secret};
 
 /// All that the descriptions show apart from the objects themselves.
 struct Surroundings {
@@ -32,6 +32,7 @@ struct Surroundings {
     related: Related,
     effective: Effective,
     routes: BTreeMap<api::ObjectKey, api_admin::RouteDetail>,
+    listeners: BTreeMap<api::ObjectKey, traffic::Listeners>,
     /// By [`events::subject`], the oldest first. `None` for a folder, and for a user who must not list them.
     events: Option<BTreeMap<[String; 3], Vec<Value>>>,
 }
@@ -48,8 +49,9 @@ pub(crate) async fn describe(
         .await?;
     try_add_ingress_statuses(client, &mut found.objects).await;
     let objects = &found.objects;
-    let (served, (routes, note)) = tokio::join!(
+    let (served, listeners, (routes, note)) = tokio::join!(
         Box::pin(Served::read(client, objects)),
+        Box::pin(traffic::read_listeners(client, objects)),
         Box::pin(traffic::read(client, objects)),
     );
     // A tenant can describe its objects without the right to reach the operator.
@@ -72,6 +74,7 @@ pub(crate) async fn describe(
         related,
         effective,
         routes,
+        listeners,
         events,
     };
     if !format.is_text() {
@@ -111,7 +114,9 @@ impl Surroundings {
         head.extend(problems.map(|message| line("problem:", &message)));
         head += &self.served.lines(&key);
         let route = self.routes.get(&key);
-        head.extend(route.map(traffic::findings));
+        let listeners = self.listeners.get(&key);
+        head.extend(route.map(|route| health::lines(&route.findings)));
+        head.extend(listeners.map(|listeners| health::lines(&listeners.findings)));
         head.extend(
             list(&status["addresses"]).map(|address| line("address:", &text(&address["value"]))),
         );
@@ -129,6 +134,7 @@ impl Surroundings {
         }
         parts.extend(sections::related(&key, &self.related.graph.around(&key)));
         parts.extend(self.effective.section(&key));
+        parts.extend(listeners.into_iter().flat_map(traffic::Listeners::sections));
         parts.extend(route.iter().flat_map(|of| traffic::sections(&of.responses)));
         if let Some(events) = self.events_of(id, object) {
             parts.push(sections::events(events.into_iter(), Timestamp::now()));

@@ -105,6 +105,15 @@ impl Explain {
         let lookup = Lookup::all(client);
         let explanation = operator_explain::explain(lookup, &question, gateway.as_deref()).await?;
         let (answers, omitted) = (&explanation.gateways, explanation.omitted_gateways);
+        // The answer is that of the configuration, so it can be right while all such requests fail.
+        let routes = answers
+            .iter()
+            .filter_map(|answer| Some(answer.rule.as_ref()?.route.source()));
+        for route in routes.collect::<std::collections::BTreeSet<_>>() {
+            for finding in crate::health::findings(client, &route).await {
+                report(&line("warning:", &format!("{route}: {finding}")));
+            }
+        }
         self.output.render(&json!(explanation), || {
             let more = format!("{omitted} more Gateways take this request too; select one with --gateway, or use its address in the URL\n");
             let texts = answers.iter().map(render::text).chain((omitted > 0).then_some(more));

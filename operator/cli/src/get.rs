@@ -173,6 +173,7 @@ impl Get {
                 let mut context = Box::pin(Context::read(store, objects)).await?;
                 context.count_routes(store.client, objects).await;
                 context.read_versions(store.client, objects).await;
+                context.read_findings(store.client, objects).await;
                 rows.sort_by_key(|(id, _)| id.resource);
                 if store.client.cluster().is_none()
                     && rows.iter().any(|(id, _)| id.is(Kind::ShardPool))

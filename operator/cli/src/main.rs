@@ -22,6 +22,7 @@ mod explain;
 mod foreign;
 mod get;
 mod habits;
+mod health;
 mod helm_values;
 mod help;
 mod input;

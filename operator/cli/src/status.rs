@@ -37,7 +37,7 @@ struct Status {
     shards: Vec<Value>,
     problems: Vec<String>,
     notes: Vec<String>,
-    /// The routes with many errors in the last minute. Scripts use the exit code for the configuration, so these do not change it.
+    /// The routes and listeners with many errors in the last minute. Scripts use the exit code for the configuration, so these do not change it.
     traffic: Vec<String>,
 }
 
@@ -228,16 +228,16 @@ async fn shortages(
     Ok(limited.iter().filter_map(placement::shortage).collect())
 }
 
-/// Removes the failing requests of routes from a page, and returns their lines.
+/// Removes the failing clients of routes and listeners from a page, and returns their lines.
 fn take_traffic(page: &mut Page<ObjectProblem>) -> Vec<String> {
-    let is_of_route = |one: &mut ObjectProblem| {
+    let is_of_clients = |one: &mut ObjectProblem| {
         let kind = one
             .object
             .as_ref()
             .and_then(|of| Kind::by_any_name(&of.kind));
-        one.is_traffic && kind.is_some_and(|kind| kind == Kind::Ingress || kind.route().is_some())
+        one.is_traffic && kind.is_some_and(crate::health::has_traffic)
     };
-    let taken = page.items.extract_if(.., is_of_route);
+    let taken = page.items.extract_if(.., is_of_clients);
     let lines =
         Vec::from_iter(taken.filter_map(|one| Some(format!("{}: {}", one.object?, one.message))));
     page.total -= lines.len();

@@ -14,7 +14,8 @@ impl Surroundings {
 
     fn item(&self, id: &Id, object: &Value) -> Value {
         let key = id.key();
-        let route = self.routes.get(&key);
+        let (route, listeners) = (self.routes.get(&key), self.listeners.get(&key));
+        let findings = route.map(|route| &route.findings);
         let links = self.related.graph.around(&key).into_iter().map(|link| {
             json!({
                 "type": link.type_,
@@ -37,7 +38,8 @@ impl Surroundings {
             "endpoints": self.context.endpoints.json(id),
             "links": links.collect::<Vec<_>>(),
             "effectiveFields": fields.collect::<Vec<_>>(),
-            "findings": route.map(|route| &route.findings),
+            "findings": findings.or(listeners.map(|listeners| &listeners.findings)),
+            "listeners": listeners.map(|listeners| &listeners.responses),
             "responses": route.map(|route| &route.responses),
             "events": self.events_of(id, object),
         })

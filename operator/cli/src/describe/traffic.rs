@@ -1,17 +1,21 @@
-//! What the clients of routes and Ingresses have got, and the causes of their errors.
+//! What the clients of routes, Ingresses and listeners have got, and the causes of their errors.
 
 use std::collections::BTreeMap;
 
 use api::{Kind, ObjectKey};
-use api_admin::{Latency, Response, Responses, RouteDetail};
+use api_admin::{
+    Finding, GatewayDetail, Latency, ListenerResponses, Response, Responses, RouteDetail,
+};
+use api_snapshot::responses::Outcome;
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
 
 use super::sections::section;
 use crate::client::Client;
+use crate::health;
 use crate::query::{Id, Objects};
 use crate::table::or_none;
-use crate::terminal::line;
+use crate::terminal::one_line;
 
 /// Routes in one description. Each costs the operator a table.
 const ROUTES_MAX: usize = 64;
@@ -52,12 +56,59 @@ pub(super) async fn read(
     (details, None)
 }
 
-/// The lines below the name of a route.
-pub(super) fn findings(detail: &RouteDetail) -> String {
-    let findings = detail.findings.iter();
-    findings
-        .map(|finding| line("problem:", &finding.cause) + &line("fix:", &finding.fix))
+/// What the clients of a Gateway or a ListenerSet have got before they reached a route.
+#[derive(Default)]
+pub(super) struct Listeners {
+    pub(super) findings: Vec<Finding>,
+    /// Only a Gateway has them, also those of its ListenerSets.
+    pub(super) responses: Vec<ListenerResponses>,
+}
+
+/// Empty for more than [`ROUTES_MAX`] Gateways and ListenerSets.
+pub(super) async fn read_listeners(
+    client: &Client,
+    objects: &Objects,
+) -> BTreeMap<ObjectKey, Listeners> {
+    let parents = objects
+        .keys()
+        .filter(|id| id.is(Kind::Gateway) || id.is(Kind::ListenerSet));
+    let parents: Vec<_> = parents.map(Id::key).collect();
+    if parents.len() > ROUTES_MAX {
+        return BTreeMap::new();
+    }
+    let read = async |key: ObjectKey| {
+        let mut listeners = Listeners::default();
+        if Kind::of(&key) == Some(Kind::ListenerSet) {
+            listeners.findings = health::findings(client, &key).await;
+        } else {
+            let path = format!("/api/v1/gateways/{}/{}?limit=1", key.namespace, key.name);
+            if let Some(detail) = health::read::<GatewayDetail>(client, &path).await {
+                let health = detail.gateway.health.into_iter();
+                listeners.findings = health.flat_map(|health| health.findings).collect();
+                listeners.responses = detail.responses;
+            }
+        }
+        (key, listeners)
+    };
+    stream::iter(parents)
+        .map(read)
+        .buffered(REQUESTS_MAX)
         .collect()
+        .await
+}
+
+impl Listeners {
+    pub(super) fn sections(&self) -> Vec<String> {
+        let all = self.responses.iter().flat_map(|listener| {
+            let prefix = match &listener.listener {
+                Some(name) => format!("listener {}: ", one_line(name)),
+                None => "without a listener: ".to_owned(),
+            };
+            let sections = sections(&listener.responses).into_iter();
+            sections.map(move |section| format!("{prefix}{section}"))
+        });
+        all.collect()
+    }
 }
 
 /// None for a route without recent requests.
@@ -70,7 +121,10 @@ pub(super) fn sections(responses: &Responses) -> Vec<String> {
             vec![of.count.to_string(), status, flag, backend, cause]
         });
         let [p50, p90, p99] = percentiles(responses.latency);
-        let title = format!("responses in the last minute (p50 {p50}, p90 {p90}, p99 {p99})");
+        let title = match responses.latency {
+            Some(_) => format!("responses in the last minute (p50 {p50}, p90 {p90}, p99 {p99})"),
+            None => "connections in the last minute".to_owned(),
+        };
         let headings = ["COUNT", "STATUS", "FLAG", "BACKEND", "CAUSE"];
         sections.push(section(&title, &headings, counts));
     }
@@ -99,7 +153,10 @@ pub(super) fn sections(responses: &Responses) -> Vec<String> {
                 status,
                 flag,
                 of.client.clone(),
-                format!("{} {}", of.method, of.url),
+                match &of.error {
+                    Some(error) => format!("{} ({error})", of.url),
+                    None => format!("{} {}", of.method, of.url).trim_start().to_owned(),
+                },
             ]
         });
         let headings = ["TIME", "STATUS", "FLAG", "CLIENT IP", "REQUEST"];
@@ -112,6 +169,7 @@ pub(super) fn sections(responses: &Responses) -> Vec<String> {
 fn columns(response: &Response) -> [String; 3] {
     let status = match response.grpc_status {
         Some(code) => format!("gRPC {code}"),
+        None if response.status == Outcome::CONNECTION => "-".to_owned(),
         None => response.status.to_string(),
     };
     let or_none = |text: &Option<String>| or_none(text.clone().unwrap_or_default());

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api::ObjectKey;
 use api::condition::types;
+use api_admin::Finding;
 use api_admin::version::VersionRecord;
 use operator_status::defect;
 use operator_status::verdict::own_conditions;
@@ -29,6 +30,8 @@ pub(crate) struct Context {
     pub(crate) endpoints: Endpoints,
     /// Of the objects whose statuses do not show that their newest version is served.
     versions: Records,
+    /// The worst problem of the traffic or the shards of each object that has one.
+    findings: BTreeMap<ObjectKey, Finding>,
 }
 
 impl Context {
@@ -49,6 +52,7 @@ impl Context {
             routes: BTreeMap::new(),
             endpoints,
             versions: Records::new(),
+            findings: BTreeMap::new(),
         })
     }
 
@@ -80,6 +84,17 @@ impl Context {
         self.versions = versions::read(client, keys.collect())
             .await
             .unwrap_or_default();
+    }
+
+    /// Prepares [`Context::finding`].
+    pub(super) async fn read_findings(&mut self, client: &Client, objects: &Objects) {
+        let keys: Vec<_> = objects.keys().map(Id::key).collect();
+        self.findings = crate::health::worst_findings(client, &keys).await;
+    }
+
+    /// Why the clients of an object fail.
+    pub(super) fn finding(&self, id: &Id) -> Option<String> {
+        Some(self.findings.get(&id.key())?.cause.clone())
     }
 
     /// The record of an object that is served in an earlier version.

@@ -327,7 +327,7 @@ impl Row<'_> {
     /// The first problem, or else `other`. It names the served generation if that is an earlier one.
     fn message(&self, other: Option<String>) -> (&'static str, String) {
         let problem = self.context.problem(self.id, self.object);
-        let message = problem.or(other);
+        let message = problem.or_else(|| self.context.finding(self.id)).or(other);
         let Some(record) = self.context.earlier_version(self.id) else {
             return ("MESSAGE", message.unwrap_or_default());
         };

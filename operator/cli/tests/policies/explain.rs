@@ -47,7 +47,7 @@ fn each_field_is_shown_with_the_policy_that_wins() {
                 "policy compression from TrafficPolicy shardway-system/tenant: gzip",
                 "policy rateLimits from TrafficPolicy default/route: all (5/s)",
                 "policy headers from ClientPolicy default/clients: adds X-Real-IP and X-Request-ID",
-                "assumes the rate limit all is not used up",
+                "assumes the rate limit `all` still admits requests",
                 "!the rate limit trial",
                 FORWARDED,
             ],

@@ -232,7 +232,7 @@ impl Passage<'_, '_> {
             Need::Counter(limit) if limit.only_observes => return Met::Passed,
             Need::Counter(limit) => (
                 format!(
-                    "the rate limit {} is not used up; otherwise, the status is 429",
+                    "the rate limit `{}` still admits requests; otherwise, the status is 429",
                     limit.name
                 ),
                 Met::Passed,
