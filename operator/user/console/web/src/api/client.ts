@@ -86,6 +86,7 @@ export const api = {
   rollbackPlan: (revision: number, namespace: string, targets: T.ObjectRef[]) =>
     get<T.RollbackPlan>('/rollback-plan', { revision: String(revision), namespace, target: targets.map(objectPath) }),
   problems: (query?: T.ListQuery) => get<T.Page<T.ObjectProblem>>('/object-problems', query),
+  incidents: (query?: T.ListQuery) => get<T.Page<T.Incident>>('/incidents', query),
   choices: (namespace: string) => get<T.Choices>(`/choices/${encodeURIComponent(namespace)}`),
   tenants: (query?: T.ListQuery) => get<T.Page<T.TenantRow>>('/tenants', query),
   tenant: (id: string) => get<T.TenantDetail>(`/tenants/${tenantPath(id)}`),

@@ -18,7 +18,7 @@
 
   // A member reaches the page of a tenant from the overview.
   const current = $derived(section === 'tenants' && !session.value.admin ? 'overview' : section);
-  const problems = live(() => api.problems({ limit: 1 }));
+  const problems = live(() => api.incidents({ failing: true, limit: 1 }));
   let menuOpen = $state(false);
   let logoutError = $state<ApiError>();
 

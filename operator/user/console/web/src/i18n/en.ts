@@ -309,13 +309,10 @@ export const en = {
   problems: {
     description: 'Failing requests and configuration errors, each with its fix.',
     search: 'Search problems',
-    error: 'Error',
-    note: 'Note',
     installation: 'Installation',
     file: 'File',
     none: 'No problems',
     noneText: 'Everything is served as its manifest says, and no route has many errors.',
-    traffic: 'Failing requests',
     issuer: 'Identity provider',
   },
   explain: {

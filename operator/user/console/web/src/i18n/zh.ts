@@ -308,13 +308,10 @@ export const zh: typeof en = {
   problems: {
     description: '失败的请求和配置错误，以及各自的解决办法。',
     search: '搜索问题',
-    error: '错误',
-    note: '提示',
     installation: '系统',
     file: '文件',
     none: '没有问题',
     noneText: '所有配置均已按清单生效。',
-    traffic: '请求失败',
     issuer: '身份提供方',
   },
   explain: {

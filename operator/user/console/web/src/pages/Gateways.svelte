@@ -21,7 +21,7 @@
   import EmptyState from '../ui/EmptyState.svelte';
   import HealthBadge from '../ui/HealthBadge.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
-  import { stateTones } from '../ui/tone';
+  import { healthMessages, shownState, stateTones } from '../ui/tone';
 
   const list = live(() => api.gateways(listQuery()));
   const namespace = $derived(router.param('namespace') || session.value.namespaces[0] || 'default');
@@ -90,7 +90,7 @@
             <td data-label={t.traffic.budget}><BudgetCell budget={row.budget} /></td>
             <td class="number" data-label={t.traffic.title}><RatesCell rates={gatewayRates(row)} /></td>
           </tr>
-          {#if row.health}<MessagesRow messages={row.health.messages} tone={stateTones[row.health.state]} columns={7} />{/if}
+          {#if row.health}<MessagesRow messages={healthMessages(row.health)} tone={stateTones[shownState(row.health)]} columns={7} />{/if}
         {/each}
       </tbody>
     </table>

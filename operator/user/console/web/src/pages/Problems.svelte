@@ -1,64 +1,35 @@
 <script lang="ts">
   import { api } from '../api/client';
-  import { certificateLink, editLink, fullName, isRoute, objectLink } from '../app/links';
   import { live } from '../app/live.svelte';
+  import { router } from '../app/router.svelte';
   import { t } from '../i18n';
+  import { ti } from '../i18n/incidents';
   import Filters from '../parts/Filters.svelte';
   import { listQuery } from '../parts/listQuery';
-  import ObjectLink from '../parts/ObjectLink.svelte';
   import PagedList from '../parts/PagedList.svelte';
-  import Badge from '../ui/Badge.svelte';
-  import Button from '../ui/Button.svelte';
+  import Card from '../ui/Card.svelte';
   import EmptyState from '../ui/EmptyState.svelte';
+  import Notice from '../ui/Notice.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
+  import IncidentSection from './problems/IncidentSection.svelte';
+  import ProblemList from './problems/ProblemList.svelte';
 
-  const list = live(() => api.problems(listQuery()));
+  const list = live(() => api.incidents(listQuery()));
+  const notes = live(() => api.problems({ ...listQuery(), offset: 0, notes: true }));
+  // Open incidents come first.
+  const allHaveEnded = $derived(list.data?.offset === 0 && typeof list.data.items[0]?.endedMs === 'number' && !router.param('q'));
 </script>
 
 <PageHeader title={t.nav.problems} description={t.problems.description} />
 <Filters search={t.problems.search} />
+{#if allHaveEnded}<Notice tone="ok" title={ti.none}>{ti.noneText}</Notice>{/if}
 <PagedList {list}>
   {#snippet empty()}<EmptyState icon="ok" tone="ok" title={t.problems.none} text={t.problems.noneText} />{/snippet}
-  {#snippet children(problems)}
-    <ul class="list">
-      {#each problems as { object, location, message, error, isTraffic }, index (index)}
-        {const href = $derived(object && editLink(object))}
-        <li>
-          <div class="stack tight">
-            <div class="row">
-              <Badge tone={error ? 'bad' : 'info'} icon={error ? 'error' : 'info'}>
-                {error ? (isTraffic ? t.problems.traffic : t.problems.error) : t.problems.note}
-              </Badge>
-              {#if object}<ObjectLink {object} withKind />{:else}<strong>
-                  {location ? t.problems.file : isTraffic ? t.problems.issuer : t.problems.installation}
-                </strong>{/if}
-              {#if location}<code class="chip" title={location}>{location.split('/').at(-1)}</code>{/if}
-            </div>
-            <p class="wrap" lang="en">{message}</p>
-          </div>
-          {#if object && isTraffic && isRoute(object.kind)}
-            <Button small icon="activity" href={objectLink(object)} label="{t.common.details}: {object.kind} {fullName(object)}">
-              {t.common.details}
-            </Button>
-          {:else if object?.kind === 'Secret' && !error && !location}
-            <Button small icon="lock" href={certificateLink(object)}>{t.nav.certificates}</Button>
-          {:else if object && href}<Button small icon="edit" {href} label="{t.common.edit} {object.kind} {fullName(object)}">
-              {t.common.edit}
-            </Button>{/if}
-        </li>
-      {/each}
-    </ul>
+  {#snippet children(incidents)}
+    {#each incidents as incident, index (index)}<IncidentSection {incident} />{/each}
   {/snippet}
 </PagedList>
-
-<style>
-  li {
-    display: flex;
-    align-items: flex-start;
-    justify-content: space-between;
-    gap: 16px;
-  }
-  p {
-    white-space: pre-line;
-  }
-</style>
+{#if notes.data?.total}
+  {const more = $derived(notes.data.total - notes.data.items.length)}
+  <Card title={ti.notes} description={more > 0 ? ti.more(more) : undefined} flush><ProblemList problems={notes.data.items} /></Card>
+{/if}

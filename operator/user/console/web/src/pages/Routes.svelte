@@ -19,7 +19,7 @@
   import EmptyState from '../ui/EmptyState.svelte';
   import HealthBadge from '../ui/HealthBadge.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
-  import { stateTones } from '../ui/tone';
+  import { shownState, stateTones } from '../ui/tone';
 
   const OTHER_KINDS = ['GRPCRoute', 'TLSRoute', 'TCPRoute', 'UDPRoute'] as const;
 
@@ -77,18 +77,14 @@
               <a class="name truncate" href={objectLink(row.object)} title={row.object.name}>{row.object.name}</a>
               <span class="small muted truncate">{row.object.namespace} · {row.object.kind}</span>
             </th>
-            <td data-label={t.list.state}><HealthBadge health={row.health} failing={row.trafficProblems.length > 0} /></td>
+            <td data-label={t.list.state}><HealthBadge health={row.health} /></td>
             <td data-label={t.route.hosts}>{@render twoLines(row.hostnames, t.route.allHosts)}</td>
             <td data-label={t.route.paths}>{@render twoLines(row.paths, '–')}</td>
             <td data-label={t.list.gateway}>{@render twoLines(row.parents.map(fullName), t.common.none)}</td>
             <td data-label={t.route.backends}>{@render twoLines(byShare(row.backends).map(backendText), t.common.none)}</td>
             <td class="number" data-label={t.traffic.title}><RatesCell rates={routeRates(row)} /></td>
           </tr>
-          <MessagesRow
-            messages={[...row.trafficProblems, ...row.health.messages]}
-            tone={row.trafficProblems.length ? 'bad' : stateTones[row.health.state]}
-            columns={7}
-          />
+          <MessagesRow messages={[...row.trafficProblems, ...row.health.messages]} tone={stateTones[shownState(row.health)]} columns={7} />
         {/each}
       </tbody>
     </table>

@@ -4,7 +4,7 @@
   import { t } from '../i18n';
   import { count } from '../i18n/format';
   import Notice from '../ui/Notice.svelte';
-  import { stateIcon, stateTones } from '../ui/tone';
+  import { shownState, stateIcon, stateTones } from '../ui/tone';
 
   let { health }: { health: Health } = $props();
 
@@ -25,8 +25,14 @@
   {#if rollout && title !== rollout}<span class="small muted">{rollout}</span>{/if}
 {/snippet}
 
-<div role="status">
-  <Notice tone={stateTones[health.state]} icon={stateIcon(health.state)} {title} children={health.messages.length ? reasons : undefined}>
+<!-- If only clients have a problem, their findings say so, and this notice would have no reason to show. -->
+<div role="status" hidden={health.state === 'degraded' && health.messages.length === 0 && !health.hold}>
+  <Notice
+    tone={stateTones[shownState(health)]}
+    icon={stateIcon(shownState(health))}
+    {title}
+    children={health.messages.length ? reasons : undefined}
+  >
     {#snippet actions()}
       {#if health.rollout}<span class="revision muted">{t.changes.revision(health.rollout.revision)}</span>{/if}
     {/snippet}

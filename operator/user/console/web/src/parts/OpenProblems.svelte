@@ -1,9 +1,10 @@
-<!-- The first problems of a tenant, of a namespace, or of all. -->
+<!-- The first open incidents of a tenant, of a namespace, or of all. -->
 <script lang="ts">
   import { api, withQuery } from '../api/client';
   import type { ListQuery } from '../api/types';
   import { live } from '../app/live.svelte';
   import { t } from '../i18n';
+  import IncidentHead from '../pages/problems/IncidentHead.svelte';
   import Card from '../ui/Card.svelte';
   import ErrorState from '../ui/ErrorState.svelte';
   import Icon from '../ui/Icon.svelte';
@@ -12,45 +13,33 @@
 
   let { tenant, namespace }: Pick<ListQuery, 'tenant' | 'namespace'> = $props();
 
-  const problems = live(() => api.problems({ tenant, namespace, limit: 3 }));
+  const incidents = live(() => api.incidents({ tenant, namespace, failing: true, limit: 3 }));
 </script>
 
 <Card title={t.overview.problems} flush>
   {#snippet actions()}
-    <a class="small" href={withQuery('/problems', { tenant, namespace })}>{t.overview.showAll(problems.data?.total ?? 0)}</a>
+    <a class="small" href={withQuery('/problems', { tenant, namespace })}>{t.overview.showAll(incidents.data?.total ?? 0)}</a>
   {/snippet}
-  {#if problems.error}
-    <ErrorState error={problems.error} retry={problems.refresh} />
-  {:else if !problems.data}
+  {#if incidents.error}
+    <ErrorState error={incidents.error} retry={incidents.refresh} />
+  {:else if !incidents.data}
     <Skeleton lines={1} />
   {:else}
     <ul class="list">
-      {#each problems.data.items as { object, message, error }, index (index)}
-        <li data-tone={error ? 'bad' : 'info'}>
-          <span class="icon"><Icon name={error ? 'error' : 'info'} /></span>
+      {#each incidents.data.items as incident, index (index)}
+        {const first = $derived(incident.problems[0])}
+        {const more = $derived(incident.problems.length - 1 + incident.moreProblems)}
+        <li class="stack tight">
+          <IncidentHead {incident} />
           <div>
-            <span class="visually-hidden">{error ? t.problems.error : t.problems.note}</span>
-            {#if object}<ObjectLink {object} withKind />{/if}
-            <p class="small wrap" lang="en">{message}</p>
+            {#if first?.object}<ObjectLink object={first.object} withKind />{/if}
+            {#if more}<span class="small muted">{t.common.more(more)}</span>{/if}
+            <p class="small wrap" lang="en">{first?.message}</p>
           </div>
         </li>
       {:else}
-        <li data-tone="ok"><span class="icon"><Icon name="ok" /></span>{t.problems.none}</li>
+        <li class="row"><span class="ok"><Icon name="ok" /></span>{t.problems.none}</li>
       {/each}
     </ul>
   {/if}
 </Card>
-
-<style>
-  li {
-    position: relative;
-    display: grid;
-    grid-template-columns: auto minmax(0, 1fr);
-    gap: 10px;
-  }
-  .icon {
-    display: flex;
-    padding-top: 2px;
-    color: var(--tone);
-  }
-</style>

@@ -1,6 +1,7 @@
 // A real `shardway up` on a copy of the quickstart.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,17 @@ import type { GatewayDetail, GatewayRow, Page } from '../../src/api/types';
 import { until } from './wait';
 
 const QUICKSTART = resolve(import.meta.dirname, '../../../../../../api/examples/quickstart');
+
+function childrenNamed(parent: number | undefined, name: string): number[] {
+  const isChild = (id: string) => {
+    try {
+      return new RegExp(`^\\d+ \\(${name}\\) . ${parent} `).test(readFileSync(`/proc/${id}/stat`, 'utf8'));
+    } catch {
+      return false; // it is no process, or has ended
+    }
+  };
+  return readdirSync('/proc').filter(isChild).map(Number);
+}
 
 export type Up = Awaited<ReturnType<typeof startUp>>;
 
@@ -62,6 +74,8 @@ export async function startUp(files: Record<string, string> = {}) {
     /** The response of a path below `/api/v1`. */
     get,
     output: () => output,
+    /** The process IDs of its shards. */
+    shards: () => childrenNamed(child.pid, 'shard-proxy'),
     read: (name: string) => readFile(join(folder, name), 'utf8'),
     remove: (name: string) => rm(join(folder, name)),
 

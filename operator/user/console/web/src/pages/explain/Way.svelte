@@ -1,7 +1,11 @@
 <!-- The way of a request through one Gateway, and the rules that it did not take. -->
 <script lang="ts">
+  import { api } from '../../api/client';
   import type { Answer } from '../../api/types';
+  import { isHidden as isHiddenObject } from '../../app/links';
+  import { live } from '../../app/live.svelte';
   import { t } from '../../i18n';
+  import { ti } from '../../i18n/incidents';
   import ObjectLink from '../../parts/ObjectLink.svelte';
   import ServedVersion from '../../parts/ServedVersion.svelte';
   import Badge from '../../ui/Badge.svelte';
@@ -18,7 +22,10 @@
   let { answer, asked }: { answer: Answer; asked: Question } = $props();
 
   const { rule, outcomes } = $derived(answer);
-  const tone = $derived(answerTone(answer));
+  // The answer is that of the configuration, so it can be right while all such requests fail.
+  const health = live(async () => (rule && !isHiddenObject(rule.route) ? api.health(rule.route) : null));
+  const findings = $derived(health.data?.findings ?? []);
+  const tone = $derived(findings.length && answerTone(answer) === 'ok' ? 'warn' : answerTone(answer));
   const isConnection = $derived(/^(tcp|tls|udp):/i.test(asked.url));
   const isHidden = $derived(outcomes.some(({ action }) => action === 'hidden'));
   const verdict = $derived.by(() => {
@@ -92,6 +99,9 @@
   </Card>
 
   <div class="stack">
+    {#if findings.length}
+      <Notice tone="warn" title={ti.traffic}>{@render sentences(findings.map(({ cause }) => cause))}</Notice>
+    {/if}
     {#if answer.problems.length}<Notice tone="warn" title={t.nav.problems}>{@render sentences(answer.problems)}</Notice>{/if}
     {#each answer.versions as record, index (index)}
       <Notice tone="warn" title={t.version.title}><ServedVersion {record} withObject /></Notice>

@@ -1,7 +1,7 @@
 <!-- The addresses, certificates, shards, pool and policies of a Gateway. -->
 <script lang="ts">
   import type { GatewayDetail } from '../../api/types';
-  import { objectKey } from '../../app/links';
+  import { objectKey, tenantLink } from '../../app/links';
   import { session } from '../../app/session.svelte';
   import { t } from '../../i18n';
   import Expiry from '../../parts/Expiry.svelte';
@@ -55,7 +55,7 @@
     {/if}
     {#if row.tenant}
       <dt>{t.list.tenant}</dt>
-      <dd>{row.tenant.split('/').at(-1)}</dd>
+      <dd><a href={tenantLink(row.tenant)}>{row.tenant.split('/').at(-1)}</a></dd>
     {/if}
     {#if detail.class}
       <dt>GatewayClass</dt>

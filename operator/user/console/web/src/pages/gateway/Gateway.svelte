@@ -26,8 +26,10 @@
   import Stat from '../../ui/Stat.svelte';
   import Stats from '../../ui/Stats.svelte';
   import { sampleUrl } from '../explain/sample';
+  import Findings from '../route/Findings.svelte';
   import Details from './Details.svelte';
   import { ROUTES_MAX } from './layout';
+  import Listeners from './Listeners.svelte';
   import Picture from './Picture.svelte';
   import RouteProblems from './RouteProblems.svelte';
 
@@ -81,6 +83,7 @@
   {#if detail && row}
     {const more = $derived(detail.routes.total - detail.routes.items.length)}
     {#if row.foreign}<Notice tone="neutral" icon="hidden">{t.gateway.foreign}</Notice>{/if}
+    <Findings findings={row.health?.findings ?? []} />
     {#if row.health && row.health.state !== 'live'}<HealthNotice health={row.health} />{/if}
     {#if row.health?.version}
       <Card title={t.version.title}><ServedVersion record={row.health.version} shown={row.health.messages} /></Card>
@@ -111,6 +114,7 @@
     </Card>
 
     <RouteProblems {detail} />
+    <Listeners listeners={detail.responses} />
     <div class="columns">
       <Details {detail} />
       {#if rates}<TrafficChart history={detail.history} />{/if}

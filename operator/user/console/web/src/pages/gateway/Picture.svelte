@@ -13,7 +13,7 @@
   import Endpoints from '../../parts/Endpoints.svelte';
   import { failedPart, routeRates } from '../../parts/judge';
   import Icon from '../../ui/Icon.svelte';
-  import { stateIcon, stateTones } from '../../ui/tone';
+  import { shownState, stateIcon, stateTones } from '../../ui/tone';
   import { BOX_HEIGHT, type Layout, layOut } from './layout';
   import Lines from './Lines.svelte';
 
@@ -94,8 +94,8 @@
   <h3 class="routes">{t.nav.routes}</h3>
   <ul class="routes plain" aria-label={t.nav.routes}>
     {#each layout.routes as { key, y, item } (key)}
-      {const isFailing = $derived(item.trafficProblems.length > 0 && item.health.state !== 'failed')}
-      {const state = $derived(isFailing ? 'failed' : item.health.state)}
+      {const isFailing = $derived(item.health.isFailing && item.health.state !== 'failed')}
+      {const state = $derived(shownState(item.health))}
       <li class="route" data-tone={state === 'live' ? undefined : stateTones[state]} {@attach box(key, y)}>
         <div class="line">
           <span class={['state', stateTones[state]]}><Icon name={stateIcon(state)} size={14} /></span>

@@ -31,7 +31,7 @@
     <ul class="list">
       {#each failing as { object, health, trafficProblems } (objectKey(object))}
         <li class="stack tight">
-          <div class="row"><HealthBadge {health} failing={trafficProblems.length > 0} /><ObjectLink {object} withKind /></div>
+          <div class="row"><HealthBadge {health} /><ObjectLink {object} withKind /></div>
           {#each [...trafficProblems, ...health.messages] as message, index (index)}<p class="wrap" lang="en">{message}</p>{/each}
         </li>
       {/each}

@@ -15,7 +15,7 @@ function route(name: string, listeners: string[], backends: string[], requests =
       parents: [],
       policies: [],
       backends: backends.map((backend) => ({ object: object('Service', backend), port: 80, percent })),
-      health: { state: 'live', messages: [], rollout: null, hold: null },
+      health: { state: 'live', messages: [], findings: [], isFailing: false, rollout: null, hold: null },
       paths: [],
       trafficProblems: [],
       rates: { requests, failed: 0, slow: 0 },
@@ -43,7 +43,14 @@ function gateway(listeners: string[], routes: RouteNode[]): GatewayDetail {
     routes: { items: routes, offset: 0, total: routes.length },
     backends: routes
       .flatMap((node) => node.route.backends)
-      .map(({ object, port }) => ({ object, port, resolved: object.name !== 'missing', readyEndpoints: 1, endpoints: 1 })),
+      .map(({ object, port }) => ({
+        object,
+        port,
+        resolved: object.name !== 'missing',
+        readyEndpoints: 1,
+        endpoints: 1,
+        isFailing: false,
+      })),
     ...{ class: null, shards: [], policies: [], history: [] },
   };
 }

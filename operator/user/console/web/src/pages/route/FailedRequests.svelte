@@ -8,19 +8,21 @@
   import Card from '../../ui/Card.svelte';
   import Status from './Status.svelte';
 
-  let { requests }: { requests: FailedRequest[] } = $props();
+  let { requests, place }: { requests: FailedRequest[]; place?: string } = $props();
+
+  const title = $derived(place ? `${place}: ${t.incident.failed}` : t.incident.failed);
 
   const SHOWN = 5;
   let showsAll = $state(false);
 </script>
 
-<Card title={t.incident.failed} description={t.incident.failedText} flush>
+<Card {title} description={t.incident.failedText} flush>
   {#snippet actions()}
     {#if !showsAll && requests.length > SHOWN}<Button small onclick={() => (showsAll = true)}>
         {t.common.more(requests.length - SHOWN)}
       </Button>{/if}
   {/snippet}
-  <table class="table" aria-label={t.incident.failed}>
+  <table class="table" aria-label={title}>
     <thead>
       <tr>
         <th>{t.explain.request}</th>
@@ -32,19 +34,22 @@
     </thead>
     <tbody>
       {#each requests.slice(0, showsAll ? undefined : SHOWN) as request, index (index)}
-        {const { method, url, client, atMs, latencyMs, response } = $derived(request)}
+        {const { method, url, client, atMs, latencyMs, response, error } = $derived(request)}
         <tr>
           <th scope="row" class="wrap">
             <code>{method} {url}</code>
-            <div class="small muted" lang="en">{response.cause}</div>
+            <div class="small muted" lang="en">{response.cause}{error ? `: ${error}` : ''}</div>
           </th>
           <td data-label={t.incident.status}><Status {response} /></td>
           <td class="wrap" data-label={t.explain.from}>{client}</td>
           <td data-label={t.incident.time} title={dateTime(atMs)}>
-            {clockTime(atMs, true)} <span class="small muted">{duration(latencyMs)}</span>
+            {clockTime(atMs, true)}
+            {#if method}<span class="small muted">{duration(latencyMs)}</span>{/if}
           </td>
           <td class="number">
-            <Button small icon="explain" href={explainLink(request)} label="{t.nav.explain} {method} {url}">{t.nav.explain}</Button>
+            {#if method}
+              <Button small icon="explain" href={explainLink(request)} label="{t.nav.explain} {method} {url}">{t.nav.explain}</Button>
+            {/if}
           </td>
         </tr>
       {/each}

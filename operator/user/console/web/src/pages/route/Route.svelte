@@ -109,7 +109,7 @@
     <Findings {findings} />
     {#if route.health.hold}
       <HeldVersion {object} health={route.health} />
-    {:else if route.health.state !== 'live' || !findings.length}
+    {:else}
       <HealthNotice health={route.health} />
     {/if}
     {#if route.health.version}

@@ -24,6 +24,7 @@
   import Split from '../../ui/Split.svelte';
   import Stat from '../../ui/Stat.svelte';
   import Stats from '../../ui/Stats.svelte';
+  import { healthMessages } from '../../ui/tone';
   import Details from './Details.svelte';
   import Limits from './Limits.svelte';
   import Members from './Members.svelte';
@@ -87,7 +88,7 @@
           {#each worst as { object, health } (objectKey(object))}
             <li>
               <div class="row"><HealthBadge {health} /><ObjectLink {object} withKind /></div>
-              {#each health.messages.slice(0, 2) as message, index (index)}<p class="small wrap" lang="en">{message}</p>{/each}
+              {#each healthMessages(health).slice(0, 2) as message, index (index)}<p class="small wrap" lang="en">{message}</p>{/each}
             </li>
           {/each}
           {#if affected > worst.length}<li class="small muted">{t.common.more(affected - worst.length)}</li>{/if}
