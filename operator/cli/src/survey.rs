@@ -17,6 +17,7 @@ mod hosts;
 mod input;
 mod removal;
 mod secrets;
+mod snippets;
 #[cfg(test)]
 mod tests;
 
@@ -144,6 +145,7 @@ fn examine(input: &Input, decisions: &mut Decisions) -> anyhow::Result<(Value, V
         let service = address::service(class, input, decisions)?;
         let proxy_protocol = needs.add(class, config_map, &input.documents, decisions);
         secrets.add(class, config_map, decisions);
+        snippets::examine(class, config_map, decisions);
         removal::examine(class, config_map, &input.documents, decisions);
         let map = config_map.map(|map| format!("{}/{}", map.namespace, map.name));
         entries.push(json!({

@@ -79,6 +79,28 @@ fn an_annotation_opens_no_secret_that_ingress_nginx_refuses_and_none_in_silence(
 }
 
 #[test]
+fn a_snippet_that_only_the_default_of_the_version_refuses_is_a_decision() {
+    let snippet = json!({"configuration-snippet": "more_set_headers \"A: b\";"});
+    let allowed = json!({"allow-snippet-annotations": "true"});
+    let risky = json!({"allow-snippet-annotations": "true", "annotations-risk-level": "Critical"});
+    let forbidden = json!({"allow-snippet-annotations": "false"});
+    for (tag, data, annotations, is_asked) in [
+        (":v1.9.0", &json!({}), &snippet, true),
+        (DIGEST, &json!({}), &snippet, true),
+        (":v1.12.0", &allowed, &snippet, true),
+        (":v1.8.5", &json!({}), &snippet, false),
+        (":v1.11.5", &allowed, &snippet, false),
+        (":v1.12.0", &risky, &snippet, false),
+        (":v1.12.0", &forbidden, &snippet, false),
+        (":v1.12.0", &json!({}), &json!({}), false),
+    ] {
+        let (_, decisions) = survey(&cluster(tag, data, annotations));
+        let has_line = decisions.contains("Ingresses with snippets: 1, such as");
+        assert_eq!(has_line, is_asked, "{tag} {data}: {decisions}");
+    }
+}
+
+#[test]
 fn an_allowlist_that_a_header_could_pass_only_after_the_move_is_a_problem() {
     let allowlist = json!({"allowlist-source-range": "192.0.2.0/24"});
     for (tag, proxies, annotations, expected) in [
