@@ -100,7 +100,9 @@ impl<'a> Annotations<'a> {
 
     fn classify(&mut self, name: &'a str, value: &'a Value) {
         let Some((support, _, note)) = catalogue::find(name) else {
-            if let Some(meant) = catalogue::similar_restriction(name) {
+            // A key of the ConfigMap is in the wrong place, not misspelt.
+            let meant = catalogue::similar_restriction(name).filter(|_| !Config::reads(name));
+            if let Some(meant) = meant {
                 return self.report(
                     name,
                     Verdict::Omitted,

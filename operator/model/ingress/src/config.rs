@@ -226,6 +226,18 @@ impl Config {
             is_refused: keys.report_unread(),
         }
     }
+
+    /// Whether `key` is a setting of the ConfigMap that has a translation.
+    pub(crate) fn reads(key: &str) -> bool {
+        let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "probe"}, "data": {key: ""}});
+        let Some(Ok(map)) = operator_objects::manifest::parse(&object.to_string()).pop() else {
+            return false;
+        };
+        // An empty value has no finding, unless its key stays unread.
+        let mut findings = Findings::new();
+        Self::read(Some(&map), &[], None, &mut findings);
+        findings.iter().all(|finding| finding.field != key)
+    }
 }
 
 struct Keys<'a> {

@@ -61,6 +61,18 @@ fn check(documents: &[Document]) -> Conversion {
 }
 
 #[test]
+fn a_key_of_the_config_map_among_the_annotations_is_no_misspelt_restriction() {
+    for (name, verdict) in [
+        ("hsts-max-age", Verdict::Ignored),
+        ("cors-max-ago", Verdict::Omitted),
+        ("global-auth-url", Verdict::Omitted),
+    ] {
+        let conversion = check(&[ingress("a/app", "a.test/", &json!({name: "60"}))]);
+        assert_eq!(conversion.verdict(name), Some(verdict), "{name}");
+    }
+}
+
+#[test]
 fn conditions_that_would_multiply_into_too_many_rules_are_refused() {
     let line = |number| {
         format!(
