@@ -51,7 +51,7 @@ function gateway(listeners: string[], routes: RouteNode[]): GatewayDetail {
         endpoints: 1,
         isFailing: false,
       })),
-    ...{ class: null, shards: [], policies: [], history: [] },
+    ...{ class: null, shards: [], policies: [], history: [], responses: [] },
   };
 }
 
