@@ -12,6 +12,7 @@
 //!
 //! It deliberately does not know: HTTP, how a view is computed, who may see it.
 
+mod cause;
 mod change;
 mod choices;
 mod edit;
@@ -37,6 +38,7 @@ mod tenant;
 mod traffic;
 pub mod version;
 
+pub use cause::{ProblemCause, Runbook};
 pub use change::{Action, Change, ChangedObject};
 pub use choices::{Choices, ParentChoice, ServiceChoice};
 pub use edit::{
@@ -47,7 +49,7 @@ pub use error::{Error, ErrorCode};
 pub use explain::ExplainRequest;
 pub use gateway::{BackendNode, Certificate, GatewayDetail, GatewayRow, Listener, RouteNode};
 pub use health::{Health, Hold, ObjectProblem, Rollout, State};
-pub use incident::{Incident, ProblemCause, Runbook};
+pub use incident::Incident;
 pub use inventory::{CertificateRow, PolicyRow, ServiceRow, UsedBy};
 pub use object::ObjectRef;
 pub use page::{ListQuery, Page, SortKey};

@@ -10,7 +10,7 @@ use operator_translate::{TenantSettings, hostname};
 use crate::advice::ErrorKind;
 use crate::frequent::{self, FrequentError};
 use crate::inspector::Objects;
-use crate::{gateways, references, responses};
+use crate::{attachments, references, responses};
 
 /// A finding, with what decides which other objects it concerns.
 pub(crate) struct Found {
@@ -107,7 +107,7 @@ fn has_route_now(
     };
     let whole = gateway.whole();
     let mut routes = index.routes_of_gateway(&whole).filter(has_host);
-    routes.any(|route| gateways::serving_listeners(objects, gateway, route).contains(listener))
+    routes.any(|route| attachments::serving_listeners(objects, gateway, route).contains(listener))
 }
 
 fn host_of(url: &str) -> &str {

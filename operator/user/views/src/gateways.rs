@@ -7,12 +7,12 @@ use api::condition::types;
 use api::{GatewayKey, Kind, ListenerKey, ListenerOwner, PortKey, RouteKey};
 use api_admin::{Certificate, GatewayRow, ListQuery, Listener, Page, Scope};
 use api_snapshot::config::{ClientField, Http3, ListenerProtocol, ListenerSpec};
-use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, encode};
 use operator_index::Parent;
 use operator_objects::spec::{self, Gateway};
 use operator_slo::ErrorBudget;
 use operator_translate::status::{gateway_object, is_true};
 
+use crate::attachments::serving_listeners;
 use crate::inspector::{Busy, Inspector, Objects};
 use crate::marks::Marks;
 use crate::search::Search;
@@ -22,8 +22,6 @@ use crate::{entries, health, traffic};
 const LISTENERS_MAX: usize = 64;
 /// Routes from which the listeners of a foreign Gateway are collected.
 const ROUTES_MAX: usize = 256;
-/// A route has at most this many rules.
-pub(crate) const RULES_MAX: u16 = 16;
 
 impl Inspector {
     /// The Gateways that a query selects, those with a problem first. Cost: O(Gateways), and for some namespaces O(their routes).
@@ -277,22 +275,4 @@ pub(crate) fn listeners(objects: &Objects<'_>, scope: &Scope, key: &GatewayKey) 
         }
     }
     all
-}
-
-/// The listeners of a Gateway on which shards serve a route. All rules of a route have the same ones.
-pub(crate) fn serving_listeners(
-    objects: &Objects<'_>,
-    gateway: &GatewayKey,
-    route: &RouteKey,
-) -> Vec<ListenerKey> {
-    let entries = objects
-        .snapshot
-        .gateway(gateway)
-        .map(|chain| chain.entries());
-    let rule = (0..RULES_MAX)
-        .find_map(|at| entries?.value(&encode(&GatewayEntryKey::Rule(route.clone(), at))));
-    let rule = rule.and_then(|rule| decode::<GatewayEntry>("entry", rule).ok());
-    let attachments = rule.iter().flat_map(GatewayEntry::attachments);
-    let listeners = BTreeSet::from_iter(attachments.flat_map(|of| &of.listeners));
-    listeners.into_iter().cloned().collect()
 }

@@ -13,6 +13,7 @@
 //! It deliberately does not know: HTTP, users and their rights, the log.
 
 mod advice;
+mod attachments;
 mod causes;
 mod certificates;
 mod choices;

@@ -16,7 +16,7 @@ use crate::causes::{cut_off_cause, is_cut_off};
 use crate::findings::{self, Found};
 use crate::frequent::SLOW_RATIO_MIN;
 use crate::inspector::{Busy, Inspector, Objects};
-use crate::{gateways, references};
+use crate::{attachments, references};
 
 /// For the routes that a list examines for the problems of their parents, by namespace. A list of
 /// failing routes lacks further ones, although their own rows and pages show the problem.
@@ -298,7 +298,7 @@ fn of_listeners(
             continue;
         };
         let serves = |listener: &ListenerKey| {
-            gateways::serving_listeners(objects, table, route).contains(listener)
+            attachments::serving_listeners(objects, table, route).contains(listener)
         };
         let mut found = findings::of_kinds(objects, scope, subject, ErrorKind::blocks_routes);
         // Without a listener, the port is not known.

@@ -11,7 +11,7 @@ use operator_translate::status::gateway_object;
 
 use crate::inspector::{Busy, Inspector, Objects};
 use crate::marks::Marks;
-use crate::{gateways, outages, responses, routes, traffic};
+use crate::{attachments, gateways, outages, responses, routes, traffic};
 
 /// Routes whose rates one inspection looks up.
 const RATES_MAX: usize = 4096;
@@ -62,7 +62,7 @@ impl Inspector {
             let listeners = BTreeSet::from_iter(
                 parts
                     .iter()
-                    .flat_map(|part| gateways::serving_listeners(objects, &gateway, part)),
+                    .flat_map(|part| attachments::serving_listeners(objects, &gateway, part)),
             );
             Some(RouteNode {
                 route: routes::row(objects, &own, &route, Some(&gateway))?,

@@ -12,6 +12,7 @@ mod open_connections;
 mod seat;
 mod shard_health;
 mod unproven;
+mod without_rule;
 
 use std::cell::{Cell, OnceCell};
 use std::net::SocketAddr;
@@ -43,7 +44,7 @@ use crate::tenancy::shares::{Shares, Tenant};
 use crate::upstream::Pools;
 
 pub(crate) use self::connection::{Connection, Protocol, Refusal};
-pub(crate) use self::endings::{Arrival, WithoutRule, unix_millis};
+pub(crate) use self::endings::{Arrival, unix_millis};
 use self::front_sockets::{FrontSocket, FrontSockets};
 pub(crate) use self::kept_hops::{Hop, HopTarget, Kept, KeptHops, PortPolicy, SharedHop};
 use self::member_views::MemberViews;
@@ -54,6 +55,7 @@ pub(crate) use self::open_connections::{
 pub(crate) use self::seat::NoSeat;
 use self::shard_health::ShardHealth;
 use self::unproven::Unproven;
+pub(crate) use self::without_rule::WithoutRule;
 
 /// Requests of a worker that can wait before a retry at the same time.
 const RETRY_WAITS_MAX: usize = 1024;

@@ -12,7 +12,7 @@ use operator_effects::{Areas, Entries, Excerpt, describe, example_request};
 use operator_explain::fields::{self, Field};
 use operator_explain::served::{self, EffectiveConfig, ServedRule};
 
-use crate::gateways::RULES_MAX;
+use crate::attachments::RULES_MAX;
 use crate::inspector::Objects;
 
 const SHOWN_RULES_MAX: usize = 64;

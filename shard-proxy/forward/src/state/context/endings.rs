@@ -6,10 +6,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use api::{BackendKey, RouteKey};
 use api_snapshot::responses::{Outcome, Sample, UnknownHost};
-use http::StatusCode;
 
-use super::{Client, Connection, Socket, SocketProtocol, Worker};
-use crate::base::cause::{Cause, ConnectionCause};
+use super::{Client, Socket, SocketProtocol, Worker};
+use crate::base::cause::ConnectionCause;
 use crate::base::listener_counts::Ending;
 use crate::state::gateway::Gateway;
 
@@ -124,57 +123,10 @@ impl Worker {
     }
 }
 
-/// How a request has ended before a rule was chosen.
-pub(crate) struct WithoutRule<'a> {
-    /// Empty if it is not known.
-    pub(crate) host: &'a str,
-    pub(crate) status: StatusCode,
-    pub(crate) cause: Option<Cause>,
-    pub(crate) is_failure: bool,
-    pub(crate) latency: Duration,
-}
-
-impl Connection {
-    pub(crate) fn arrival(&self) -> Arrival<'_> {
-        Arrival::new(&self.socket, self.peer)
-            .with_name(self.server_name.as_deref().unwrap_or_default())
-    }
-
-    /// Counts a request for the listener of its host.
-    pub(crate) fn count_without_rule(
-        &self,
-        request: &WithoutRule<'_>,
-        sample: impl FnOnce() -> Sample,
-    ) {
-        let (table, host) = (self.gateway.table.load(), request.host);
-        let listener = table.listener_for(self.listener_port, host);
-        let listener = listener.map(|listener| &listener.key);
-        let unknown_host = if is_unnamed(host) {
-            Some(UnknownHost::Unnamed)
-        } else {
-            let is_unrouted = request.cause == Some(Cause::NoRoute)
-                && listener.is_some_and(|listener| !table.has_rule_for(listener, host));
-            is_unrouted.then_some(UnknownHost::Unrouted)
-        };
-        let ending = Ending {
-            gateway: &self.gateway.key,
-            listener,
-            route: None,
-            backend: None,
-            unknown_host,
-            status: request.status.as_u16(),
-            flag: request.cause.map(Cause::flag),
-            is_failure: request.is_failure,
-        };
-        let mut counters = self.worker.stats.listeners.lock();
-        counters.count(ending, request.latency, sample);
-    }
-}
-
 pub(crate) fn unix_millis() -> u64 {
     UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
-fn is_unnamed(host: &str) -> bool {
+pub(super) fn is_unnamed(host: &str) -> bool {
     host.is_empty() || host.starts_with('[') || host.parse::<IpAddr>().is_ok()
 }
