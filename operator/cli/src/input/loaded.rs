@@ -1,12 +1,13 @@
 //! Decodes the files of a repository, in which some values are encrypted or left to variables.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{Kind, ObjectKey};
 use operator_objects::manifest::{self, FieldLines};
 use operator_objects::spec::Object;
 use operator_objects::{
-    Decoded, Document, FileLine, ManifestError, Problem, Provenance, Unused, decode,
+    Decoded, Document, FileLine, ManifestError, Problem, Provenance, Unused, decode, endpoints,
 };
 use operator_source::placeholder_secret;
 use serde_json::Value;
@@ -42,7 +43,7 @@ pub(crate) fn load(files: &[&File], stand_ins: &mut StandIns) -> Loaded {
     let (mut loaded, mut origins) = (Loaded::default(), BTreeMap::<ObjectKey, &File>::new());
     for file in files {
         let mut lines = None;
-        for written in &file.documents {
+        for written in &*with_mirrored_endpoints(file) {
             let Some(content) = content(file, written) else {
                 continue;
             };
@@ -78,8 +79,18 @@ pub(crate) fn load(files: &[&File], stand_ins: &mut StandIns) -> Loaded {
                 open = content.clone();
                 variables::from_placeholders(&mut open);
                 names = variables::names(&open);
+            } else if written.as_ref().is_ok_and(operator_ingress::is_ingress) {
+                // Only its conversion validates it. Its annotations have variables of nginx.
+                names = variables::names(&content["spec"]);
+                if !names.is_empty() {
+                    open = content.clone();
+                    stand_ins.fill_names(&mut open["spec"]);
+                }
             }
-            let filled = (!names.is_empty()).then(|| with_stand_ins(&open, stand_ins));
+            let filled = (!names.is_empty()).then(|| match as_written {
+                Ok(_) => parsed(&open),
+                Err(_) => with_stand_ins(&open, stand_ins),
+            });
             match filled.flatten().map_or(as_written, Ok) {
                 Ok((document, object)) => {
                     let key = document.key();
@@ -133,6 +144,15 @@ impl Loaded {
         if let Some(Ok(object)) = document.as_ref().map(object) {
             self.objects.insert(key.clone(), object);
         }
+    }
+}
+
+/// Kubernetes turns Endpoints into EndpointSlices, and the operator reads only those.
+fn with_mirrored_endpoints(file: &File) -> Cow<'_, [Result<Document, ManifestError>]> {
+    if file.objects().any(|document| document.kind == "Endpoints") {
+        endpoints::mirror(file.documents.clone()).into()
+    } else {
+        Cow::Borrowed(&file.documents)
     }
 }
 
@@ -211,8 +231,12 @@ fn with_stand_ins(content: &Value, stand_ins: &mut StandIns) -> Option<(Document
         .find_map(|shape| {
             let mut filled = content.clone();
             stand_ins.fill(&mut filled, shape);
-            let document = manifest::parse(&filled.to_string()).pop()?.ok()?;
-            let object = object(&document).ok()?;
-            Some((document, object))
+            parsed(&filled)
         })
+}
+
+fn parsed(content: &Value) -> Option<(Document, Object)> {
+    let document = manifest::parse(&content.to_string()).pop()?.ok()?;
+    let object = object(&document).ok()?;
+    Some((document, object))
 }

@@ -283,7 +283,7 @@ fn compare_set(
     plan.notes.extend(doubts.notes(scope));
     plan.notes.extend(extensions.notes(&own));
     plan.notes.extend(assumed);
-    let doubtful = doubtful(&own, &sides, problems, &loaded).into_iter();
+    let doubtful = doubtful(&own, &sides, problems, &loaded, !controllers.is_empty()).into_iter();
     plan.unknown.extend(doubtful.map(|key| NotCompared {
         message: format!("{key} has a problem in the manifests, so an installation may serve it differently; see `shardway check`"),
         can_hide_loss: true,
@@ -299,12 +299,14 @@ fn compare_set(
 }
 
 /// The changed objects, their targets and their parents, as far as a problem can hide what the change does. Its cause can be an object
-/// that only the installation has.
+/// that only the installation has. If `is_adopted`, another controller serves the Gateways, and may
+/// give requests to a route that gets none in Shardway.
 fn doubtful(
     changed: &BTreeSet<&ObjectKey>,
     sides: &[Objects; 2],
     [before, after]: [&Problems; 2],
     loaded: &[Loaded; 2],
+    is_adopted: bool,
 ) -> BTreeSet<ObjectKey> {
     let mut related = BTreeSet::new();
     for (key, object) in changed.iter().flat_map(|key| {
@@ -336,6 +338,14 @@ fn doubtful(
             }
         },
     );
+    let is_shadowed = |key: &&ObjectKey| {
+        let mut own = [before, after]
+            .into_iter()
+            .filter_map(|side| side.get(*key))
+            .flatten();
+        is_adopted && own.any(|problem| problem.reason == Reason::Shadowed)
+    };
+    related.extend(changed.iter().copied().filter(is_shadowed).cloned());
     related
 }
 

@@ -189,6 +189,47 @@ fn variables_get_stand_ins() {
 }
 
 #[test]
+fn a_variable_in_the_host_of_an_ingress_gets_a_stand_in() {
+    let ingress = |service: &str| {
+        let backend = format!("{{service: {{name: {service}, port: {{number: 80}}}}}}");
+        let spec = format!(
+            "spec: {{ingressClassName: shardway, rules: [{{host: 'app.${{DOMAIN}}', http: {{paths: [{{path: /, pathType: Prefix, backend: {backend}}}]}}}}]}}"
+        );
+        object("networking.k8s.io/v1", "Ingress", "app", &spec)
+    };
+    let repository = Repository::new(&[("ingress.yaml", &ingress("app"))]);
+    let result = repository.plan(&[("ingress.yaml", &ingress("next"))]);
+    expect(result, 0, &["app.${DOMAIN}", "next"]);
+}
+
+#[test]
+fn changed_endpoints_are_no_mistake() {
+    let endpoints = |ip: &str| {
+        let subsets = format!("subsets: [{{addresses: [{{ip: {ip}}}], ports: [{{port: 80}}]}}]");
+        object("v1", "Endpoints", "admin", &subsets)
+    };
+    let repository = Repository::protected(&[("endpoints.yaml", &endpoints("192.0.2.1"))]);
+    let result = repository.plan(&[("endpoints.yaml", &endpoints("192.0.2.2"))]);
+    expect(result, 0, &["Changed objects: 1"]);
+}
+
+#[test]
+fn another_controller_may_serve_a_route_that_a_listener_hides() {
+    let listeners = "[{name: http, port: 80, protocol: HTTP}, {name: all, port: 80, protocol: HTTP, hostname: '*.test'}]";
+    let gateway = GATEWAY.replace("[{name: http, port: 80, protocol: HTTP}]", listeners);
+    let route = ROUTE.replace("{name: web}", "{name: web, sectionName: http}");
+    let class = "apiVersion: gateway.networking.k8s.io/v1\nkind: GatewayClass\nmetadata: {name: other}\nspec: {controllerName: example.com/other}\n";
+    let foreign = format!("{class}---\n{}", gateway.replace("shardway", "other"));
+    for (gateway, code, part) in [
+        (&gateway, 0, NO_EFFECT),
+        (&foreign, 3, "may serve it differently"),
+    ] {
+        let repository = Repository::new(&[("gateway.yaml", gateway), ("route.yaml", &route)]);
+        expect(repository.plan(&[("route.yaml", "")]), code, &[part]);
+    }
+}
+
+#[test]
 fn an_unchanged_policy_that_cannot_be_read_makes_its_target_not_known() {
     let repository = Repository::protected(&[("policy.yaml", &format!("{POLICY}sops: {{}}\n"))]);
     let renamed = ROUTE.replace("name: admin, namespace", "name: new, namespace");
