@@ -148,10 +148,11 @@ fn no_command_fetches_the_objects_of_other_tenants() {
         cost(&server, "wait gateway --all -A", "Gateway other-7/g7").0,
         1
     );
-    // The pods, one forwarded port, the role of the replica, the search, the entries, two backends, the problems and the version records.
+    // The pods, one forwarded port, the role of the replica, the search, the entries, two backends, the problems, the version records
+    // and the health of the route.
     assert_eq!(
         cost(&server, "explain shop.team-a.test/cart", "shop-v2").0,
-        9
+        10
     );
     let routes = server.run("get httproute -A -o name").unwrap();
     assert_eq!(
