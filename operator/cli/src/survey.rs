@@ -12,6 +12,7 @@
 
 mod address;
 mod classes;
+mod deployed;
 mod flags;
 mod hosts;
 mod input;

@@ -225,13 +225,18 @@ fn the_config_map_comes_from_the_values_of_each_deployer() {
     let mut referring = release("ingress-nginx", &Value::Null);
     referring["spec"]["valuesFrom"] = json!([{"kind": "ConfigMap", "name": "values"}]);
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "values"}, "data": {"values.yaml": text}});
+    let mut secretive = referring.clone();
+    secretive["spec"]["valuesFrom"][0]["kind"] = json!("Secret");
+    let encoded = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, &text);
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "values"}, "data": {"values.yaml": encoded}});
     let k3s = json!({
         "apiVersion": "helm.cattle.io/v1", "kind": "HelmChart", "metadata": {"name": "ingress-nginx"},
         "spec": {"chart": "ingress-nginx", "targetNamespace": "edge", "valuesContent": text},
     });
     let parameter =
         json!({"name": "controller.config.whitelist-source-range", "value": "192.0.2.0/24"});
-    let cases: [(&str, &[Value], &[Value]); 8] = [
+    let cases: [(&str, &[Value], &[Value]); 9] = [
+        ("edge", &[secretive, secret], &[]),
         ("edge", &[release("ingress-nginx", &values)], &[]),
         ("edge", &[referring, map], &[]),
         ("edge", &[application(json!({"values": text}))], &[]),
@@ -294,6 +299,26 @@ fn plain_controller(flags: &[&str]) -> [Value; 3] {
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}),
         json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}),
     ]
+}
+
+#[test]
+fn a_deployer_whose_folder_is_not_read_is_named() {
+    let argo = |path: &str| json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "shop"}, "spec": {"source": {"path": path}}});
+    let flux = |path: &str| json!({"apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization", "metadata": {"name": "shop"}, "spec": {"path": path}});
+    for (deployer, is_named) in [
+        (argo("elsewhere"), true),
+        (flux("./apps/other"), true),
+        (argo("apps/shop"), false),
+        (flux("./apps/shop/"), false),
+    ] {
+        let folder = Folder::new(&[
+            ("edge.yaml", &[release("nginx", &json!({})), deployer]),
+            ("apps/shop/all.yaml", &shop()),
+        ]);
+        let (_, output) = folder.survey();
+        let has_line = output.stderr.contains("lacks the folders");
+        assert_eq!((output.code, has_line), (0, is_named), "{}", output.stderr);
+    }
 }
 
 #[test]

@@ -567,7 +567,7 @@ fn argo_files(folder: &Path, directory: &Value, tree: &Tree) -> Option<Vec<PathB
     let mut files = tree.files_below(folder).ok()?;
     files.retain(|file| {
         let name = file.strip_prefix(folder).unwrap_or(file).to_string_lossy();
-        let has = |all: &[&str]| all.iter().any(|pattern| patterns::matches(pattern, &name));
+        let has = |all: &[String]| all.iter().any(|pattern| patterns::matches(pattern, &name));
         (directory["recurse"] == true || file.parent() == Some(folder))
             && has(&include)
             && !has(&exclude)

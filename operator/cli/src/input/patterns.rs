@@ -37,13 +37,17 @@ pub(super) fn matches_each_segment(pattern: &str, path: &str) -> bool {
             .all(|(pattern, segment)| matches(pattern, segment))
 }
 
-/// The patterns of `{a,b}`, or the one without braces. Returns `None` for other syntax.
-pub(super) fn alternatives(pattern: &str) -> Option<Vec<&str>> {
-    let inner = pattern
-        .strip_prefix('{')
-        .and_then(|rest| rest.strip_suffix('}'));
-    let all = inner.map_or(vec![pattern], |inner| inner.split(',').collect());
-    all.iter().copied().all(is_supported).then_some(all)
+/// The patterns of `x{a,b}y`, or the one without braces. Returns `None` for other syntax.
+pub(super) fn alternatives(pattern: &str) -> Option<Vec<String>> {
+    let all = match pattern.split_once('{') {
+        Some((before, rest)) => {
+            let (inner, after) = rest.split_once('}')?;
+            let choices = inner.split(',');
+            choices.map(|one| format!("{before}{one}{after}")).collect()
+        }
+        None => vec![pattern.to_owned()],
+    };
+    all.iter().all(|one| is_supported(one)).then_some(all)
 }
 
 #[cfg(test)]
@@ -56,7 +60,10 @@ mod tests {
         assert!(!matches("apps/*.yaml", "apps/a.yaml.txt"));
         assert!(matches_each_segment("apps/*/prod*", "apps/a/prod"));
         assert!(!matches_each_segment("apps/*", "apps/a/prod"));
-        assert_eq!(alternatives("{a,*.b}"), Some(vec!["a", "*.b"]));
-        assert_eq!(alternatives("a.{b,c}"), None);
+        let expanded = |pattern| alternatives(pattern).map(|all| all.join(" "));
+        assert_eq!(expanded("{a,*.b}").as_deref(), Some("a *.b"));
+        assert_eq!(expanded("a.{b,c}.d").as_deref(), Some("a.b.d a.c.d"));
+        assert_eq!(expanded("{a,b}.{c,d}"), None);
+        assert_eq!(expanded("{a,{b,c}}"), None);
     }
 }

@@ -4,6 +4,8 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Component, Path};
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::Source;
@@ -234,14 +236,18 @@ impl<'a> Finder<'a> {
             let other = &own["metadata"]["namespace"];
             own["sops"].is_null() && (other == namespace || other.is_null() || namespace.is_null())
         });
-        let field = if *kind == "Secret" {
-            "stringData"
-        } else {
-            "data"
+        let content = |own: &Value| {
+            if *kind != "Secret" {
+                return own["data"].get(key).cloned();
+            }
+            own["stringData"].get(key).cloned().or_else(|| {
+                let bytes = STANDARD.decode(own["data"][key].as_str()?.replace('\n', ""));
+                String::from_utf8(bytes.ok()?).ok().map(Value::String)
+            })
         };
-        let mut written: Vec<_> = plain_text.filter_map(|own| own[field].get(key)).collect();
+        let mut written: Vec<_> = plain_text.filter_map(content).collect();
         written.dedup();
-        match written[..] {
+        match &written[..] {
             [only] => Ok(only.clone()),
             [] => self.generated(release, name, key).ok_or_else(|| {
                 format!(

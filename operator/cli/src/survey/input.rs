@@ -145,6 +145,7 @@ impl Input {
             input.add(document.clone())?;
         }
         input.add_releases(&files, decisions)?;
+        super::deployed::examine(&files, decisions);
         let hidden = files
             .iter()
             .flat_map(|file| file.objects())
