@@ -93,9 +93,10 @@ fn cells(requests: u64, objective: &Objective) -> [String; 3] {
             total => format!("{:.3}%", good(total)),
         },
         format!("{}%", objective.objective_percent),
-        // The JSON has the overdraft, which can be thousands of percent.
+        // The JSON has the overdraft, which can be thousands of percent. One word keeps the
+        // later columns in their place for scripts.
         if objective.remaining < 0.0 {
-            "used up".to_owned()
+            "used-up".to_owned()
         } else {
             format!("{:.0}%", 100.0 * objective.remaining)
         },
@@ -117,6 +118,6 @@ mod tests {
             let [.., left] = cells(10, &objective);
             left
         });
-        assert_eq!(left, ["100%", "25%", "used up", "used up"]);
+        assert_eq!(left, ["100%", "25%", "used-up", "used-up"]);
     }
 }

@@ -58,7 +58,7 @@ fn failures_exhaust_the_budget_of_their_gateway_also_after_a_restart() {
     wait_for_output(
         &up,
         "slo b",
-        "team-b/api 13 15.385% 99.5% -10% 100.000% 99% in 60000ms",
+        "team-b/api 13 15.385% 99.5% used-up 100.000% 99% in 60000ms",
     );
     assert_eq!(sum(&up, &failed), Some(11));
     assert_eq!(sum(&up, &["faults_total", "backend"]), Some(11));
