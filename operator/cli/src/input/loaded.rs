@@ -80,7 +80,8 @@ pub(crate) fn load(files: &[&File], stand_ins: &mut StandIns) -> Loaded {
                 variables::from_placeholders(&mut open);
                 names = variables::names(&open);
             } else if written.as_ref().is_ok_and(operator_ingress::is_ingress) {
-                // Only its conversion validates it. Its annotations have variables of nginx.
+                // An Ingress decodes even with variables, because only the conversion validates it.
+                // Its annotations stay as they are: `${host}` there is a variable of nginx.
                 names = variables::names(&content["spec"]);
                 if !names.is_empty() {
                     open = content.clone();

@@ -43,11 +43,15 @@ pub(super) fn alternatives(pattern: &str) -> Option<Vec<String>> {
         Some((before, rest)) => {
             let (inner, after) = rest.split_once('}')?;
             let choices = inner.split(',');
-            choices.map(|one| format!("{before}{one}{after}")).collect()
+            choices
+                .map(|choice| format!("{before}{choice}{after}"))
+                .collect()
         }
         None => vec![pattern.to_owned()],
     };
-    all.iter().all(|one| is_supported(one)).then_some(all)
+    all.iter()
+        .all(|pattern| is_supported(pattern))
+        .then_some(all)
 }
 
 #[cfg(test)]

@@ -6,7 +6,8 @@ use super::Decisions;
 use crate::input::File;
 use crate::objects::list;
 
-/// A followed deployer is not among the objects of `files`; its output is.
+/// Names each deployer with a folder that contains none of `files`. Rendering has replaced the
+/// deployers that it could follow by their output.
 pub(super) fn examine(files: &[&File], decisions: &mut Decisions) {
     let is_read = |folder: &&str| {
         let folder = segments(folder);
@@ -30,7 +31,9 @@ pub(super) fn examine(files: &[&File], decisions: &mut Decisions) {
 fn folders(deployer: &Document) -> Vec<&str> {
     let spec = &deployer.object["spec"];
     match (deployer.group.as_str(), deployer.kind.as_str()) {
-        ("kustomize.toolkit.fluxcd.io", "Kustomization") => Vec::from_iter(spec["path"].as_str()),
+        ("kustomize.toolkit.fluxcd.io", "Kustomization") => {
+            spec["path"].as_str().into_iter().collect()
+        }
         ("argoproj.io", "Application") => {
             let sources = list(&spec["sources"]).chain(spec.get("source"));
             sources

@@ -15,17 +15,20 @@ pub(super) fn examine(class: &Class<'_>, config_map: Option<&Document>, decision
     let may_be_at_least = |minor| class.controller.is_at_least(minor) != Some(false);
     let accepts_risk = setting("annotations-risk-level")
         .is_some_and(|level| level.eq_ignore_ascii_case("critical"));
-    let default = match setting("allow-snippet-annotations") {
+    let refusal = match setting("allow-snippet-annotations") {
         None if may_be_at_least(9) => "1.9 refuses them without allow-snippet-annotations",
         Some(text) if crate::nginx::is_true(&text) && !accepts_risk && may_be_at_least(12) => {
             "1.12 refuses them without annotations-risk-level: Critical"
         }
         _ => return,
     };
-    let mut users = class.ingresses.iter().filter(|one| has_snippet(one));
+    let mut users = class
+        .ingresses
+        .iter()
+        .filter(|ingress| has_snippet(ingress));
     if let Some(first) = users.next() {
         decisions.ask(format!(
-            "Ingresses with snippets: {}, such as {}. ingress-nginx since {default}, but Shardway applies them; check that they are meant to be served, or set allow-snippet-annotations to \"false\"",
+            "Ingresses with snippets: {}, such as {}. ingress-nginx since {refusal}, but Shardway applies them; check that they are meant to be served, or set allow-snippet-annotations to \"false\"",
             1 + users.count(),
             first.key()
         ));
