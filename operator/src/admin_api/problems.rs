@@ -46,10 +46,10 @@ impl AdminApi {
             error: true,
             identity: None,
         };
-        let mut problems = Vec::from_iter(
-            self.installation_problems()
-                .map(|(_, message)| error(message)),
-        );
+        let mut problems: Vec<_> = self
+            .installation_problems()
+            .map(|(_, message)| error(message))
+            .collect();
         let of_api_server = self.api_server_problems();
         let overview = self.overview.read();
         problems.extend(

@@ -137,7 +137,9 @@ impl DataPlane {
             tables.push(gateway.table.load_full());
         }
         drop(gateways);
-        let responses = Vec::from_iter(workers().map(|worker| worker.responses.lock().take()));
+        let responses: Vec<_> = workers()
+            .map(|worker| worker.responses.lock().take())
+            .collect();
         let counts = workers().flat_map(|worker| worker.listeners.lock().take());
         batch.listeners = super::listener_counts::select(counts);
         let has_ejections = self.backends.ejections().now() > 0;
