@@ -147,7 +147,7 @@ impl Review {
             .unprotected_revivals(update, occasion);
         let unchecked = || Violation::LostRestriction("the last check of clients".into());
         let mut found: Violations = revived.into_iter().map(|key| (key, unchecked())).collect();
-        let subjects = self.subjects(context, holds);
+        let subjects = self.subjects(context, holds, stages);
         if !subjects.is_empty() {
             found.extend(self.compare(context, holds, stages, &subjects));
         }
@@ -162,7 +162,12 @@ impl Review {
     }
 
     /// Updates the footprints of the marked objects, and returns those that need a comparison.
-    fn subjects(&mut self, context: Context<'_>, holds: &Holds) -> BTreeSet<ObjectKey> {
+    fn subjects(
+        &mut self,
+        context: Context<'_>,
+        holds: &Holds,
+        stages: &Stages,
+    ) -> BTreeSet<ObjectKey> {
         let marked = std::mem::take(&mut self.marked);
         // The live version of a held object can have taken requests from another one, and the
         // served entries do not show its end.
@@ -199,7 +204,10 @@ impl Review {
                 let own = vacated.iter().filter(|(gateway, _)| is_own(gateway));
                 let of_canary = (!holds.has(key, &Hold::Trial)).then_some(&on_trial);
                 let mut vacated = own.map(|(_, areas)| areas).chain(of_canary);
+                // The footprint lacks a third version, which only a canary has.
+                let trial = stages.trial_of(key);
                 self.footprints.may_be_restricted(context, footprint)
+                    || trial.is_some_and(|trial| trial.superseded(key).is_some())
                     || self.may_have_lost_requests && !holds.is_pinned(key)
                     || accepted::of_earlier_release(holds, key).is_some()
                     || vacated.any(|areas| areas.overlaps(&footprint.areas))

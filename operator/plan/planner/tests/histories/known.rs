@@ -1125,3 +1125,30 @@ fn a_batch_can_wait_for_a_filter_that_was_deleted_before_it_was_stored() {
         Step::ApplyInBatch(route("a", &[("/", "v1", Extra::RouteFilter)])),
     ]);
 }
+
+#[test]
+fn a_forecast_knows_the_version_on_the_canary_of_a_route_that_moves() {
+    let first = Route {
+        host: Some("shop.test"),
+        ..route_with_one_rule("a", "/", Extra::None)
+    };
+    let moved = Route {
+        parent: "office",
+        ..route_with_one_rule("a", "/", Extra::None)
+    };
+    let compression = Policy {
+        name: "p",
+        target: "HTTPRoute/b",
+        field: Field::Feature(api::Kind::TrafficPolicy, r#"{"compression": {}}"#),
+    };
+    check(&[
+        STAGED,
+        Step::Apply(Manifest::Policy(compression)),
+        Step::Apply(Manifest::Route(first)),
+        Step::Apply(Manifest::Pool { is_sharded: false }),
+        Step::Save(vec![
+            Manifest::Route(moved),
+            route("c", &[("/", "v1", Extra::Authorizer)]),
+        ]),
+    ]);
+}
