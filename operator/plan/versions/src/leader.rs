@@ -181,15 +181,17 @@ impl Leader {
             more.fallbacks.extend(routes);
             released.extend(switches);
             let context = Context::new(committed, store, self.clock);
+            let of_round = match occasion {
+                // Unlike the reconciliation, this round lists its entries.
+                Occasion::Events | Occasion::Reconciliation => Occasion::Events,
+                // All shards get a released version, also at the beginning or the end of a stage.
+                Occasion::Step | Occasion::Stage => Occasion::Step,
+            };
+            self.review
+                .note_changes(context, &mut self.holds, &more, of_round);
             if occasion == Occasion::Reconciliation {
-                // Unlike the reconciliation, this round lists its entries. The caller compares all
-                // entries, so only the review needs them.
-                self.review
-                    .note_changes(context, &mut self.holds, &more, Occasion::Events);
+                // The caller compares all entries, so only the review needs them.
                 more.changes.gateways.clear();
-            } else {
-                self.review
-                    .note_changes(context, &mut self.holds, &more, occasion);
             }
             translated.append(more);
         }

@@ -1152,3 +1152,27 @@ fn a_forecast_knows_the_version_on_the_canary_of_a_route_that_moves() {
         ]),
     ]);
 }
+
+#[test]
+fn a_stage_that_releases_another_route_leaves_no_request_without_a_rule() {
+    let in_shop = |name, rules: &[(&'static str, &'static str, Extra)]| {
+        let Manifest::Route(route) = route(name, rules) else {
+            unreachable!()
+        };
+        Step::Apply(Manifest::Route(Route {
+            host: Some("shop.test"),
+            ..route
+        }))
+    };
+    let broken = [
+        ("/", "v1", Extra::BadExpression),
+        ("/billing", "v1", Extra::Authorizer),
+    ];
+    check(&[
+        in_shop("b", &[("/admin", "v1", Extra::None)]),
+        STAGED,
+        in_shop("b", &broken),
+        in_shop("a", &[("/", "v1", Extra::Canary { is_promoted: false })]),
+        Step::Spoil(0),
+    ]);
+}
