@@ -32,6 +32,8 @@ const CHECK_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const EXPLAIN_AFTER: Duration = Duration::from_secs(2);
 /// Objects for which it says that.
 const EXPLAINED_MAX: usize = 10;
+/// Attempts to read the parents of a blocked object. The user may lack the permission for that.
+const PARENT_READS_MAX: u32 = 5;
 /// Time in which the statuses follow the objects that the operator has read from a folder.
 const SETTLE: Duration = Duration::from_secs(1);
 /// The same in a cluster, where the operator gets the objects of one change from several watches.
@@ -86,6 +88,8 @@ struct Pending {
     is_blocked: bool,
     /// In a cluster, the blocked object, until it is known whether that can end by itself.
     unjudged: Option<Value>,
+    /// How often its parents could not be read.
+    failed_reads: u32,
     /// Since when it is blocked although the operator has read all of its folder, or in a cluster
     /// although no controller can help.
     blocked_since: Option<Instant>,
@@ -338,7 +342,12 @@ impl<'w> Waiting<'w> {
         for (id, pending) in &mut self.objects {
             if let Some(object) = pending.unjudged.take() {
                 let stays = Box::pin(lasting::stays_blocked(client, id, &object)).await;
-                pending.blocked_since = stays.then(Instant::now);
+                if let Ok(stays) = stays {
+                    pending.blocked_since = stays.then(Instant::now);
+                } else {
+                    pending.failed_reads += 1;
+                    pending.unjudged = (pending.failed_reads < PARENT_READS_MAX).then_some(object);
+                }
                 return;
             }
         }

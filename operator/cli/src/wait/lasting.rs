@@ -9,27 +9,32 @@ use crate::objects::{list, parent_key};
 use crate::query::{Id, Query};
 use crate::store::Store;
 
-/// False if a controller may still create what it lacks, or if the user may not read its parents.
-pub(super) async fn stays_blocked(client: &Client, id: &Id, object: &Value) -> bool {
+/// False if a controller may still create what it lacks.
+///
+/// # Errors
+/// If its parents cannot be read.
+pub(super) async fn stays_blocked(
+    client: &Client,
+    id: &Id,
+    object: &Value,
+) -> anyhow::Result<bool> {
     let own = defects(&object["status"]);
     if own.iter().any(is_lasting) {
-        return true;
+        return Ok(true);
     }
     let references = list(&object["spec"]["parentRefs"]);
     let parents = references.filter_map(|reference| parent_key(reference, &id.namespace));
     let parents = parents.filter_map(|parent| Id::of_object(&parent));
     let queries: Vec<_> = parents.map(|parent| Query::one(&parent)).collect();
     if !own.is_empty() || queries.is_empty() {
-        return false;
+        return Ok(false);
     }
     // Only the status of a parent has the reason why a listener is not served.
-    let Ok(found) = Store::new(client).find(queries).await else {
-        return false;
-    };
+    let found = Store::new(client).find(queries).await?;
     let parents = found.objects.values();
     let all: Vec<_> = parents
         .flat_map(|parent| defects(&parent["status"]))
         .collect();
     let has_no_rule = list(&object["spec"]["rules"]).next().is_none();
-    has_no_rule || !all.is_empty() && all.iter().all(is_lasting)
+    Ok(has_no_rule || !all.is_empty() && all.iter().all(is_lasting))
 }
