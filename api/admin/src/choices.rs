@@ -17,6 +17,9 @@ pub struct Choices {
     pub certificates: Vec<String>,
     /// The GatewayClasses of this installation.
     pub classes: Vec<String>,
+    /// Those of them that have a shared address.
+    #[serde(default)]
+    pub shared_classes: Vec<String>,
     /// Those of HTTPRoute, Gateway, SecurityPolicy, TrafficPolicy, Secret and RoleBinding that the user may create here. The console adds them.
     pub creatable: Vec<String>,
 }

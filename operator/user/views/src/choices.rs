@@ -60,15 +60,20 @@ impl Inspector {
             let secrets = index
                 .secrets_in(&namespace)
                 .filter(|secret| secret.kind == "kubernetes.io/tls");
-            let classes = index.classes().map(|(name, _)| name);
-            let classes = classes.filter(|name| objects.translation().class_status(name).is_some());
+            let classes: Vec<_> = index
+                .classes()
+                .filter(|(name, _)| objects.translation().class_status(name).is_some())
+                .take(max)
+                .collect();
+            let shared = classes.iter().filter(|(_, class)| class.front().is_some());
             let choices = Choices {
                 services: services.collect(),
                 certificates: secrets
                     .take(max)
                     .map(|secret| secret.meta.name.clone())
                     .collect(),
-                classes: classes.take(max).cloned().collect(),
+                classes: classes.iter().map(|(name, _)| (*name).clone()).collect(),
+                shared_classes: shared.map(|(name, _)| (*name).clone()).collect(),
                 ..Choices::default()
             };
             let mut visible = gateways::visible(objects, &only);

@@ -297,6 +297,10 @@ certificates: Array<string>,
  */
 classes: Array<string>,
 /**
+ * Those of them that have a shared address.
+ */
+sharedClasses: Array<string>,
+/**
  * Those of HTTPRoute, Gateway, SecurityPolicy, TrafficPolicy, Secret and RoleBinding that the user may create here. The console adds them.
  */
 creatable: Array<string>, };

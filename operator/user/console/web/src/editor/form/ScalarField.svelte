@@ -5,6 +5,7 @@
   import Control from '../controls/Control.svelte';
   import Select from '../controls/Select.svelte';
   import { remove, set } from '../model/document';
+  import { at } from '../model/value';
   import { t } from '../texts';
   import { hintOf, pathOf, stepsToKeep, useForm } from './form';
   import { labelOf } from './labels';
@@ -18,7 +19,9 @@
   const path = $derived(pathOf(config));
   const parent = $derived(path.slice(0, -1));
   const isItem = $derived(typeof path.at(-1) === 'number');
-  const value = $derived(draft.textAt(path));
+  let lastTyped = $state('');
+  // The document has 99.9 for "99.90", but the input must keep what the user is typing.
+  const value = $derived(schema.type === 'number' && valueOf(schema, lastTyped) === at(draft.value, path) ? lastTyped : draft.textAt(path));
   const field = $derived({
     key: draft.key(path),
     label: labelOf(path),
@@ -36,6 +39,7 @@
   });
 
   function write(typed: string) {
+    lastTyped = typed;
     draft.revise(path, (text) => {
       if (typed === '' && isItem && draft.listAt(parent).length <= 1) return remove(text, parent, stepsToKeep(draft, parent));
       if (typed === '' && !required) return withGroup(remove(text, path, stepsToKeep(draft, path)), typed);

@@ -54,7 +54,7 @@ export function blank(schema: Schema): Value {
 /** The value for what the user has typed or selected. Text of the wrong type stays text, so that a check can report it. */
 export function valueOf(schema: Schema, text: string): Value {
   if (schema.type === 'boolean') return text === 'true';
-  if (schema.type === 'number') return String(Number(text)) === text && Number.isFinite(Number(text)) ? Number(text) : text;
+  if (schema.type === 'number') return /^-?\d{1,15}(\.\d*)?$/.test(text) ? Number(text) : text;
   return schema.type === 'integer' || schema.format === 'int-or-string' ? numberOrText(text) : text;
 }
 

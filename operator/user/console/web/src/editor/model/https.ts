@@ -55,6 +55,19 @@ export function attach(text: string, namespace: string, gateway: ObjectRef, name
   );
 }
 
+/** A Gateway has at most 64 listeners. One of them stays free for HTTPS. */
+const COPIES_MAX = 63;
+
+/** Repeats the first listener of a Gateway for each domain and for its subdomains. */
+export function listenFor(text: string, domains: readonly string[]): string {
+  const first = at(parse(text).value, [...LISTENERS, 0]);
+  if (!isMapping(first) || domains.length === 0) return text;
+  const hostnames = domains.flatMap((domain) => [`*.${domain}`, domain]).slice(0, COPIES_MAX);
+  const name = textAt(first, ['name']);
+  const listeners = hostnames.map((hostname, index) => ({ ...first, name: index === 0 ? name : `${name}-${index + 1}`, hostname }));
+  return set(text, LISTENERS, listeners);
+}
+
 /** A host for a new route: below a wildcard, or the name of a listener that no route has yet. HTTPS listeners come first. */
 export function suggestHost(listeners: readonly Port[], name: string, taken: readonly string[]): string {
   const patterns = ['HTTPS', 'HTTP'].flatMap((protocol) =>

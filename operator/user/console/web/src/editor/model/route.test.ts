@@ -4,7 +4,18 @@ import { poolsOf, type ShardPool } from '../../parts/pools';
 import { is } from './checks';
 import { drainEdit, remaining } from './drain';
 import { controlFor, fieldOf, pathOf } from './fields';
-import { attach, covers, isRedirectOnly, listenersFor, newListeners, PARENTS, type Port, redirectRoute, suggestHost } from './https';
+import {
+  attach,
+  covers,
+  isRedirectOnly,
+  listenersFor,
+  listenFor,
+  newListeners,
+  PARENTS,
+  type Port,
+  redirectRoute,
+  suggestHost,
+} from './https';
 import { parse } from './parse';
 import { reachOf, servesOnly, settingsOf, takesMore, targetOf } from './policies';
 import { render } from './render';
@@ -243,4 +254,16 @@ test('a host that is not ASCII gets its xn-- form', () => {
   const findings = checkRoute(read(route({ hostnames: ['bücher.test', '*.bücher.test', 'bücher.test/a', 'A.test'] })));
   const forms = findings.filter(({ mistake }) => mistake === 'hostname').map(({ ascii }) => ascii);
   expect(forms).toEqual(['xn--bcher-kva.test', '*.xn--bcher-kva.test', undefined, undefined]);
+});
+
+test('a new Gateway on a shared address listens for each domain and its subdomains', () => {
+  const listener = { name: 'http', port: 80, protocol: 'HTTP' };
+  const gateway = render({ spec: { listeners: [listener] } });
+  expect(at(read(listenFor(gateway, ['a.test', 'b.test'])), ['spec', 'listeners'])).toEqual([
+    { ...listener, hostname: '*.a.test' },
+    { ...listener, name: 'http-2', hostname: 'a.test' },
+    { ...listener, name: 'http-3', hostname: '*.b.test' },
+    { ...listener, name: 'http-4', hostname: 'b.test' },
+  ]);
+  expect(listenFor(gateway, [])).toBe(gateway);
 });

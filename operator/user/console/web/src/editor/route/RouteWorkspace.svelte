@@ -77,7 +77,7 @@
   {#snippet actions()}
     {#if action && saving.step === 'edit'}
       <Button icon="edit" onclick={() => router.set({ action: null })}>{t.route.fullForm}</Button>
-    {:else if stored && saving.step === 'edit'}
+    {:else if stored && !draft.base?.readOnly && saving.step === 'edit'}
       <Button variant="danger" icon="trash" onclick={() => saving.previewDeletion(() => route.deletion())}>{t.route.delete}</Button>
     {/if}
   {/snippet}

@@ -6,11 +6,11 @@ import { session } from '../../app/session.svelte';
 import { checkSpec } from '../form/schema';
 import { Checker, type Finding, is } from '../model/checks';
 import { insert, set } from '../model/document';
-import { listenerManifest, LISTENERS } from '../model/https';
+import { listenerManifest, LISTENERS, listenFor } from '../model/https';
 import { manifest, objectOf } from '../model/objects';
 import { parse } from '../model/parse';
 import { render } from '../model/render';
-import { type Path, startsWith, textAt, type Value } from '../model/value';
+import { type Path, startsWith, textAt, textsAt, type Value } from '../model/value';
 import { NewMembers } from '../tenant/members.svelte';
 import { Certificate } from './certificate.svelte';
 import { Draft } from './draft.svelte';
@@ -20,8 +20,6 @@ export const NAME = ['metadata', 'name'] as const;
 export const SELECTED = ['spec', 'namespaces', 'matchLabels', 'kubernetes.io/metadata.name'] as const;
 const HOSTNAMES = ['spec', 'hostnames'] as const;
 export const CLASS = ['spec', 'gatewayClassName'] as const;
-/** The chart's class for the shared address, which the manual recommends. A folder can have it on any port. */
-const SHARED_CLASS = 'shardway-shared';
 
 export class Tenant implements Plan {
   readonly tenant: Draft;
@@ -33,9 +31,11 @@ export class Tenant implements Plan {
   /** Namespaces for which the server has reported a conflict. */
   readonly #existing: string[] = [];
   readonly #schema: Schema;
+  readonly #sharedClasses: string[];
 
-  constructor({ classes, creatable }: Choices, schema: Schema) {
+  constructor({ classes, sharedClasses, creatable }: Choices, schema: Schema) {
     this.#schema = schema;
+    this.#sharedClasses = sharedClasses;
     this.certificate.prefer([], creatable.includes('Secret'));
     const spec = { namespaces: { matchLabels: { [SELECTED[3]]: '' } }, tier: 'Shuffle' };
     this.tenant = new Draft('tenant', render(manifest({ kind: 'Tenant', namespace: '', name: '' }, { spec })));
@@ -44,7 +44,8 @@ export class Tenant implements Plan {
       followsName &&= !startsWith(path, SELECTED);
       return followsName ? set(text, SELECTED, textAt(parse(text).value, NAME)) : text;
     };
-    const preferred = session.value.mode === 'folder' ? ['shardway'] : [SHARED_CLASS, 'shardway'];
+    // The manual recommends the shared address. In a folder, it can be on any port.
+    const preferred = session.value.mode === 'folder' ? ['shardway'] : [...sharedClasses, 'shardway'];
     const gatewayClassName = preferred.find((name) => classes.includes(name)) ?? classes[0] ?? 'shardway';
     const gateway = { gatewayClassName, listeners: [{ name: 'http', port: 80, protocol: 'HTTP' }] };
     this.gateway = new Draft('gateway', render(manifest({ kind: 'Gateway', namespace: '', name: 'web' }, { spec: gateway })));
@@ -86,11 +87,13 @@ export class Tenant implements Plan {
     const changes = this.tenant.change(objectOf('Tenant', this.tenant.value, ''));
     const gateway = { kind: 'Gateway', namespace, name: this.gateway.textAt(NAME) };
     let text = set(this.gateway.text, ['metadata', 'namespace'], namespace);
-    // On the shared address, a listener without a hostname serves only a generated name, and none of the tenant's own.
-    const domain = this.tenant.textAt([...HOSTNAMES, 0]);
-    if (domain && this.gateway.textAt(CLASS) === SHARED_CLASS) text = set(text, [...LISTENERS, 0, 'hostname'], `*.${domain}`);
+    const hasFirstListenerOnly = this.gateway.listAt(LISTENERS).length === 1;
+    // On a shared address, a listener without a hostname serves only a generated name, and none of the tenant's own.
+    if (hasFirstListenerOnly && this.#sharedClasses.includes(this.gateway.textAt(CLASS))) {
+      text = listenFor(text, textsAt(this.tenant.value, HOSTNAMES));
+    }
     const secret = this.options.https ? await this.certificate.secret(namespace, gateway.name, [hostname]) : undefined;
-    if (secret && this.gateway.listAt(LISTENERS).length === 1) {
+    if (secret && hasFirstListenerOnly) {
       const listener = listenerManifest({ name: 'https', port: 443, protocol: 'HTTPS', hostname }, secret.name);
       text = this.certificate.annotate(insert(text, LISTENERS, listener));
     }

@@ -95,7 +95,7 @@
   crumbs={stored && page ? [list, { label: fullName(stored.object), href: page }] : [list]}
 >
   {#snippet actions()}
-    {#if stored && saving.step === 'edit'}
+    {#if stored && !stored.readOnly && saving.step === 'edit'}
       <Button variant="danger" icon="trash" onclick={() => saving.previewDeletion(() => draft.change(object, null))}>
         {t.document.delete}
       </Button>
