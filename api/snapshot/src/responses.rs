@@ -132,4 +132,20 @@ pub struct Sample {
     /// The error that has ended a connection. It can quote the client's certificate.
     #[n(6)]
     pub error: Option<String>,
+    /// The TLS alert with which the client has ended a handshake.
+    #[n(7)]
+    pub alert: Option<u8>,
+}
+
+impl Sample {
+    /// Whether the client has refused the certificate of the listener. Source: RFC 8446 section 6.2.
+    pub fn has_refused_certificate(&self) -> bool {
+        const BAD_CERTIFICATE: u8 = 42;
+        const CERTIFICATE_UNKNOWN: u8 = 46;
+        const UNKNOWN_CA: u8 = 48;
+        matches!(
+            self.alert,
+            Some(BAD_CERTIFICATE | CERTIFICATE_UNKNOWN | UNKNOWN_CA)
+        )
+    }
 }

@@ -151,6 +151,34 @@ pub fn chain_outside_validity(chain: &[Vec<u8>], now: i64) -> Option<String> {
     })
 }
 
+/// Why a client can fail to find a path from a chain to its roots.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ChainGap {
+    /// The only certificate is its own issuer.
+    SelfSigned,
+    /// The chain has only the leaf, which has this issuer.
+    NoIssuer(String),
+    /// The chain has further certificates, but not this issuer of the leaf.
+    OtherIssuer(String),
+}
+
+/// Compares names only. `None` if the chain has the issuer of its leaf.
+pub fn chain_gap(chain: &[Vec<u8>]) -> Option<ChainGap> {
+    let mut parsed = chain
+        .iter()
+        .filter_map(|der| Some(X509Certificate::from_der(der).ok()?.1));
+    let leaf = parsed.next()?;
+    if leaf.issuer() == leaf.subject() {
+        Some(ChainGap::SelfSigned)
+    } else if parsed.any(|other| other.subject() == leaf.issuer()) {
+        None
+    } else if chain.len() == 1 {
+        Some(ChainGap::NoIssuer(leaf.issuer().to_string()))
+    } else {
+        Some(ChainGap::OtherIssuer(leaf.issuer().to_string()))
+    }
+}
+
 /// Largest number of certificates in a trust bundle. Public bundles have about 150.
 pub const TRUSTED_MAX: usize = 500;
 
@@ -275,6 +303,32 @@ mod tests {
                 .unwrap()
                 .starts_with("certificate 2 of its chain expired at Jan  1 00:00:00 2030")
         );
+    }
+
+    #[test]
+    fn a_chain_without_the_issuer_of_its_leaf_has_a_gap() {
+        let named = |name: &str| {
+            let mut parameters = rcgen::CertificateParams::default();
+            parameters.distinguished_name = rcgen::DistinguishedName::new();
+            let names = &mut parameters.distinguished_name;
+            names.push(rcgen::DnType::CommonName, name);
+            (parameters, rcgen::KeyPair::generate().unwrap())
+        };
+        let [authority, other] = ["CA", "other"].map(|name| {
+            let (parameters, key) = named(name);
+            rcgen::CertifiedIssuer::self_signed(parameters, key).unwrap()
+        });
+        let (parameters, key) = named("leaf");
+        let leaf = parameters.signed_by(&key, &authority).unwrap();
+        let [leaf, authority, other] =
+            [leaf.der(), authority.der(), other.der()].map(|der| der.to_vec());
+        assert_eq!(chain_gap(&[leaf.clone(), authority]), None);
+        assert_eq!(
+            chain_gap(&[leaf.clone(), other.clone()]),
+            Some(ChainGap::OtherIssuer("CN=CA".into()))
+        );
+        assert_eq!(chain_gap(&[leaf]), Some(ChainGap::NoIssuer("CN=CA".into())));
+        assert_eq!(chain_gap(&[other]), Some(ChainGap::SelfSigned));
     }
 
     #[test]

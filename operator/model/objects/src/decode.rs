@@ -33,6 +33,7 @@ use api::{Problem, problem};
 use serde_json::Value;
 
 use self::metadata::metadata;
+pub use self::metadata::timestamp;
 pub(crate) use self::policy::target_selectors;
 use crate::abridge::abridge;
 use crate::manifest::{Document, Provenance, similar_kind};

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use api::Problem;
+use api::condition::messages::is_waiting_for_address;
 use api::condition::{AnyReason, Reason, types};
+use api::{Problem, Timestamp};
+use operator_objects::decode::timestamp;
 use operator_translate::status::ObjectStatus;
 use serde_json::Value;
 
@@ -18,6 +20,11 @@ const MUST_NOT_BE_TRUE: [&str; 4] = [
 /// Reasons of `Programmed` that never follow from another condition.
 const WRITE_FAILURES: [Reason; 2] = [Reason::EndpointsStale, Reason::WriteFailed];
 
+/// The time in which a new Gateway should get its address. Cloud load balancers need minutes.
+const ADDRESS_SECS_MAX: i64 = 180;
+/// The time in which the operator should have read the Secret of a listener.
+const SECRET_SECS_MAX: i64 = 15;
+
 /// A condition that reports a mistake.
 #[derive(Debug, Clone, Eq)]
 pub struct Defect {
@@ -31,6 +38,8 @@ pub struct Defect {
     pub listener: Option<String>,
     /// What it reports. Only [`translated_defects`] knows their parts; a written status has one text.
     pub problems: Vec<Problem>,
+    /// Set if a correct object passes through this state, and should have left it by that time.
+    pub expected_until: Option<Timestamp>,
 }
 
 /// Equal if a status shows them equally.
@@ -50,7 +59,13 @@ impl Defect {
             message,
             listener: None,
             problems: Vec::new(),
+            expected_until: None,
         }
+    }
+
+    /// Whether it is a normal step on the way to being served, and so no problem yet.
+    pub fn is_expected_at(&self, now: Timestamp) -> bool {
+        self.expected_until.is_some_and(|until| now < until)
     }
 
     /// Whether a listener only lacks its certificates. That is normal until cert-manager has issued them.
@@ -142,11 +157,29 @@ pub fn defects(status: &Value) -> Vec<Defect> {
                     // `Invalid` is a placeholder, because a written status can have a reason that
                     // this version does not know. Readers use the `reason` of the defect.
                     problems: vec![Problem::invalid(text("message"))],
+                    expected_until: expected_until(status, condition),
                 });
             }
         }
     }
     found
+}
+
+/// The end of the time in which a Gateway can wait for its address or for a Secret.
+fn expected_until(status: &Value, condition: &Value) -> Option<Timestamp> {
+    let since = |condition: &Value| timestamp(condition["lastTransitionTime"].as_str()?);
+    let reason = Reason::of(condition)?;
+    if is_waiting_for_address(reason, condition["message"].as_str()?) {
+        // A Gateway that has lost its address has older conditions.
+        let created = list(status, "conditions").filter_map(since).min()?;
+        return Some(Timestamp(created.0 + ADDRESS_SECS_MAX));
+    }
+    let mut of_listeners = list(status, "listeners").flat_map(|own| list(own, "conditions"));
+    let has_unread_secret = reason == Reason::ListenersNotResolved
+        && of_listeners
+            .any(|own| own["type"] == types::RESOLVED_REFS && own["reason"] == Reason::Pending);
+    let began = since(condition).filter(|_| has_unread_secret)?;
+    Some(Timestamp(began.0 + SECRET_SECS_MAX))
 }
 
 /// As [`defects`], with the parts of their problems. `written` is the `translated` status, possibly with further conditions.
@@ -235,5 +268,31 @@ mod tests {
         assert_eq!(defect(&gateway).as_deref(), Some(expected));
         let pending = json!({"type": "Programmed", "status": "False", "reason": "Pending"});
         assert_eq!(defect(&json!({"conditions": [pending]})), None);
+    }
+
+    #[test]
+    fn only_a_new_gateway_may_wait_for_its_address_or_its_secret() {
+        let condition = |type_: &str, reason: &str, message: &str, minute: u32| {
+            let status = if type_ == reason { "True" } else { "False" };
+            let time = format!("1970-01-01T00:{minute:02}:00Z");
+            json!({"type": type_, "status": status, "reason": reason, "message": message, "lastTransitionTime": time})
+        };
+        let until = |conditions: &[Value], of_listener: &[Value]| {
+            let listener = json!({"name": "https", "conditions": of_listener});
+            let found = defects(&json!({"conditions": conditions, "listeners": [listener]}));
+            assert_eq!(found.len(), 1, "{found:?}");
+            found[0].expected_until.map(|until| until.0)
+        };
+        let accepted = |minute| condition("Accepted", "Accepted", "", minute);
+        let no_address = |message| condition("Programmed", "AddressNotAssigned", message, 10);
+        let waiting = no_address("no address yet");
+        assert_eq!(until(&[accepted(10), waiting.clone()], &[]), Some(780));
+        assert_eq!(until(&[accepted(0), waiting], &[]), Some(180));
+        assert_eq!(until(&[no_address("the name is taken")], &[]), None);
+
+        let summary = [condition("ResolvedRefs", "ListenersNotResolved", "", 10)];
+        let refs = |reason| condition("ResolvedRefs", reason, reason, 10);
+        assert_eq!(until(&summary, &[refs("Pending")]), Some(615));
+        assert_eq!(until(&summary, &[refs("InvalidCertificateRef")]), None);
     }
 }

@@ -240,11 +240,6 @@ fn missing_input(view: View<'_>, report: &Report<'_>) -> Option<Defect> {
             "changes are served only until the operator restarts",
         ),
     };
-    Some(Defect {
-        listener: None,
-        problems: Vec::new(),
-        condition: condition.into(),
-        reason: Reason::InvalidParameters.into(),
-        message: format!("{cause}. Meanwhile, {effect}"),
-    })
+    let message = format!("{cause}. Meanwhile, {effect}");
+    Some(Defect::new(condition, Reason::InvalidParameters, message))
 }

@@ -15,6 +15,8 @@ const PERIOD_SECS: i64 = 10;
 const WINDOW_SECS: i64 = 60;
 /// The time for which samples are kept, seconds. A quiet route fails rarely, and its owner comes later.
 const SAMPLE_RETENTION_SECS: i64 = 3600;
+/// The time for which a route whose last requests have failed is remembered, seconds.
+const SILENCE_SECS_MAX: i64 = 15 * 60;
 /// For the outcomes of routes, of up to 1 KiB each. Errors and successes have their own slots.
 const OUTCOME_SLOTS: SlotLimits = SlotLimits {
     reserved: 4,
@@ -51,6 +53,9 @@ pub struct RecentResponses {
     /// The oldest first.
     samples: BTreeMap<TenantId, VecDeque<KeptSample>>,
     sample_slots: Slots<TenantId>,
+    /// The routes whose last report had only failures, with its time. They outlast their counts.
+    last_failed: BTreeMap<Subject, (TenantId, i64)>,
+    last_failed_slots: Slots<TenantId>,
     omitted: u64,
 }
 
@@ -131,6 +136,8 @@ impl Default for RecentResponses {
             outcome_slots: Slots::new(OUTCOME_SLOTS),
             samples: BTreeMap::new(),
             sample_slots: Slots::new(SAMPLE_SLOTS),
+            last_failed: BTreeMap::new(),
+            last_failed_slots: Slots::new(SAMPLE_SLOTS),
             omitted: 0,
         }
     }
@@ -173,6 +180,13 @@ impl RecentResponses {
             });
             (samples.len()..before).for_each(|_| self.sample_slots.release(tenant));
             !samples.is_empty()
+        });
+        self.last_failed.retain(|subject, (tenant, at)| {
+            let stays = (now.0 - SILENCE_SECS_MAX..=now.0).contains(at) && exists(subject);
+            if !stays {
+                self.last_failed_slots.release(tenant);
+            }
+            stays
         });
     }
 
@@ -219,6 +233,7 @@ impl RecentResponses {
         for report in of_routes.chain(of_listeners) {
             let tenant = tenant_of(report.subject.namespace());
             self.add_counts(shard, &tenant, &report);
+            self.note_last_result(&tenant, &report);
             for count in report.counts {
                 for request in &count.samples {
                     let sample = KeptSample {
@@ -244,14 +259,23 @@ impl RecentResponses {
         Timestamp(self.now)
     }
 
-    /// The subjects with an error, a redirect or a slow request in the last minute. Cost: O(outcomes).
+    /// The subjects with an error, a redirect or a slow request in the last minute, and those that
+    /// [`Self::is_silent_after_failure`]. Cost: O(outcomes).
     pub fn suspects(&self) -> impl Iterator<Item = &Subject> {
         let suspects = self.subjects.iter().filter(|(_, series)| {
             let mut outcomes = series.outcomes.keys();
             outcomes.any(|outcome| outcome.is_error() || is_redirect(outcome))
                 || series.requests.iter().any(|(_, counts)| counts.slow > 0)
         });
-        suspects.map(|(subject, _)| subject)
+        let failed = self.last_failed.keys();
+        let silent = failed.filter(|subject| !self.subjects.contains_key(subject));
+        suspects.map(|(subject, _)| subject).chain(silent)
+    }
+
+    /// Whether a route had no clients in the last minute, and its last ones have failed within 15
+    /// minutes.
+    pub fn is_silent_after_failure(&self, subject: &Subject) -> bool {
+        self.last_failed.contains_key(subject) && !self.subjects.contains_key(subject)
     }
 
     /// The listeners of all Gateways that had clients in the last minute.
@@ -372,6 +396,24 @@ impl RecentResponses {
         }
     }
 
+    fn note_last_result(&mut self, tenant: &TenantId, report: &Report<'_>) {
+        if report.counts.is_empty() || matches!(report.subject, Subject::Listener(..)) {
+            return;
+        }
+        if report.counts.iter().any(|count| !count.outcome.is_failure) {
+            if let Some((owner, _)) = self.last_failed.remove(&report.subject) {
+                self.last_failed_slots.release(&owner);
+            }
+        } else if let Some((_, at)) = self.last_failed.get_mut(&report.subject) {
+            *at = self.now;
+        } else if self.last_failed_slots.take(tenant) {
+            let value = (tenant.clone(), self.now);
+            self.last_failed.insert(report.subject.clone(), value);
+        } else {
+            self.omitted += 1;
+        }
+    }
+
     /// Without a free slot, a sample replaces the oldest one of its own tenant.
     fn add_sample(&mut self, tenant: &TenantId, new: KeptSample) {
         let own = self.samples.entry(tenant.clone()).or_default();
@@ -442,6 +484,7 @@ mod tests {
                 latency_ms: 1,
                 policy: None,
                 error: None,
+                alert: None,
             }],
         };
         let requests = RequestCounts {
@@ -576,12 +619,36 @@ mod tests {
             recent.samples[&tenant("z")].len(),
             SAMPLE_SLOTS.per_owner_max
         );
-        assert_eq!(recent.omitted(), 3002 - OUTCOME_SLOTS.per_owner_max as u64);
+        let of_failed_routes = 3000 - SAMPLE_SLOTS.per_owner_max;
+        let of_outcomes = 3002 - OUTCOME_SLOTS.per_owner_max;
+        assert_eq!(recent.omitted(), (of_outcomes + of_failed_routes) as u64);
         add(&mut recent, &quiet, 502);
         assert_eq!(samples(&recent, &quiet), 2);
         assert_eq!(
             recent.last_minute(&Subject::route(&quiet)).outcomes.len(),
             2
         );
+    }
+
+    #[test]
+    fn a_failure_is_remembered_until_a_success_or_for_15_minutes() {
+        let (mut recent, route) = (RecentResponses::default(), RouteKey::http("a", "shop"));
+        for (now, status, expected) in [
+            (1000, Some(503), false),
+            (1100, None, true),
+            (1200, Some(200), false),
+            (1300, None, false),
+            (1400, Some(503), false),
+            (2300, None, true),
+            (2310, None, false),
+        ] {
+            recent.advance(Timestamp(now), |_| true);
+            if let Some(status) = status {
+                add(&mut recent, &route, status);
+            }
+            let is_silent = recent.is_silent_after_failure(&Subject::route(&route));
+            assert_eq!(is_silent, expected, "at {now}");
+            assert!(!expected || recent.suspects().count() == 1);
+        }
     }
 }

@@ -408,8 +408,8 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
             "read the log of the backend",
         ),
         Cause::UpstreamProtocol => (
-            "the response of the backend is malformed",
-            "check appProtocol of the port of the Service",
+            "the response of the backend is malformed or has too large headers",
+            "correct the response, or the protocol of the port: appProtocol in the Service, and its BackendTLSPolicy",
         ),
         Cause::UpstreamTimeout => (
             "the backend has not answered within the timeout",

@@ -2,9 +2,11 @@
 
 mod details;
 
+use std::time::Duration;
+
 use api::{BackendKey, GatewayKey, Kind, ListenerKey, ObjectKey, RouteKey};
 use api_admin::{Finding, ProblemCause, Runbook, Scope};
-use api_snapshot::responses::{Outcome, UnknownHost};
+use api_snapshot::responses::{Latencies, Outcome, UnknownHost};
 use api_snapshot::slo::DEFAULT_LATENCY_MS;
 use operator_slo::{KeptSample, Subject, Window};
 use operator_translate::{TenantSettings, hostname};
@@ -16,6 +18,7 @@ use crate::{attachments, redirects, references, responses, scanners};
 
 /// The time in which the failures of a quiet route add up, milliseconds.
 const QUIET_WINDOW_MS: u64 = 15 * 60 * 1000;
+const MINUTE_MS: u64 = 60_000;
 /// From this many clients in a minute, a foreign host is a problem if most clients ask for it.
 const FOREIGN_HOSTS_MIN: u64 = 30;
 /// By their codes. Source: grpc `doc/statuscodes.md`.
@@ -60,19 +63,25 @@ pub(crate) fn of_kinds(
     is_wanted: fn(ErrorKind) -> bool,
 ) -> Vec<Found> {
     let recent = objects.planner.recent_responses();
-    let mut windows = [recent.last_minute(subject), recent.last_period(subject)];
-    if let Subject::Route(route) = subject
-        && !windows[0].outcomes.is_empty()
-    {
-        remove_former_backends(objects, route, &mut windows);
-    }
-    let [minute, newest] = &windows;
     let samples = std::cell::LazyCell::new(|| responses::samples(objects, subject));
     let samples_of = |outcome: &Outcome| {
         let all = samples.iter().copied();
         all.filter(|sample| sample.outcome == *outcome)
             .collect::<Vec<_>>()
     };
+    let mut windows = [recent.last_minute(subject), recent.last_period(subject)];
+    if recent.is_silent_after_failure(subject)
+        && let Some(last) = samples.first()
+        && is_rare(&samples_of(&last.outcome))
+    {
+        windows[0] = window_of(last);
+    }
+    if let Subject::Route(route) = subject
+        && !windows[0].outcomes.is_empty()
+    {
+        remove_former_backends(objects, route, &mut windows);
+    }
+    let [minute, newest] = &windows;
     let errors = frequent::errors(minute, newest, |outcome| recurs(&samples_of(outcome)));
     let errors = errors.into_iter();
     let errors = errors.filter(|error| is_wanted(error.advice.kind));
@@ -115,12 +124,31 @@ pub(crate) fn of_kinds(
     found
 }
 
-/// Whether an error has happened often enough in a longer time. The newest sample is the first.
+/// Whether an error has happened often enough in a longer time.
 fn recurs(samples: &[&KeptSample]) -> bool {
-    let oldest = samples.get(ERRORS_MIN as usize - 1);
-    samples.first().zip(oldest).is_some_and(|(newest, oldest)| {
-        newest.request.at_ms - oldest.request.at_ms <= QUIET_WINDOW_MS
-    })
+    span_ms(samples).is_some_and(|span| span <= QUIET_WINDOW_MS)
+}
+
+/// Whether the clients of an error come so rarely that a minute without any proves no recovery.
+fn is_rare(samples: &[&KeptSample]) -> bool {
+    span_ms(samples).is_some_and(|span| span > MINUTE_MS)
+}
+
+/// The time that the last [`ERRORS_MIN`] samples cover. The newest sample is the first.
+fn span_ms(samples: &[&KeptSample]) -> Option<u64> {
+    let oldest = samples.get(ERRORS_MIN as usize - 1)?;
+    Some(samples.first()?.request.at_ms - oldest.request.at_ms)
+}
+
+/// A window with only this request.
+fn window_of(sample: &KeptSample) -> Window {
+    let mut latencies = Latencies::default();
+    latencies.record(Duration::from_millis(sample.request.latency_ms.into()));
+    Window {
+        requests: 1,
+        outcomes: vec![(sample.outcome.clone(), latencies)],
+        ..Window::default()
+    }
 }
 
 /// The samples of real clients; `None` if scanners have caused the error.
@@ -134,8 +162,10 @@ fn without_scanners<'s>(
     if outcome.is_failure || samples.is_empty() {
         return Some(samples);
     }
-    let urls = samples.iter().map(|sample| &*sample.request.url);
-    if (400..=405).contains(&outcome.status) && scanners::are_probes(urls) {
+    let requests = samples
+        .iter()
+        .map(|sample| (sample.request.client, &*sample.request.url));
+    if (400..=405).contains(&outcome.status) && scanners::are_probes(requests) {
         return None;
     }
     // The last route of a domain can be gone.
@@ -253,11 +283,16 @@ fn of_error(
     } else {
         ""
     };
-    cause += &format!(
-        "{share} {clients}{} in the last minute{newest} {result}: {}",
+    let (recent, backend) = (
+        objects.planner.recent_responses(),
         backend.unwrap_or_default(),
-        advice.cause
     );
+    cause += &if recent.is_silent_after_failure(subject) {
+        format!("its last {clients}{backend}")
+    } else {
+        format!("{share} {clients}{backend} in the last minute{newest}")
+    };
+    cause += &format!(" {result}: {}", advice.cause);
     match &policy {
         Some(policy) if policy.name.is_empty() => {
             cause += &format!(" (a {} of another namespace)", policy.kind);
@@ -374,5 +409,65 @@ fn of_slow_requests(objects: &Objects<'_>, subject: &Subject, minute: &Window) -
         },
         kind: ErrorKind::Other,
         failing_backend: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api::{ShardId, TenantId};
+    use api_snapshot::responses::{ResponseCount, RouteResponses, Sample};
+    use api_snapshot::slo::{RequestBatch, RequestCounts};
+    use operator_slo::RecentResponses;
+
+    use super::*;
+
+    /// Whether failures at these seconds are a problem that outlasts a minute without requests.
+    fn outlasts_silence(seconds: &[u64]) -> bool {
+        let outcome = Outcome {
+            status: 503,
+            grpc_status: None,
+            flag: Some("UF".into()),
+            is_failure: true,
+            backend: None,
+            unknown_host: None,
+        };
+        let samples = seconds.iter().map(|second| Sample {
+            at_ms: second * 1000,
+            method: "GET".into(),
+            url: "http://shop.test/".into(),
+            client: [192, 0, 2, 1].into(),
+            latency_ms: 1,
+            policy: None,
+            error: None,
+            alert: None,
+        });
+        let count = ResponseCount {
+            outcome,
+            latencies: Latencies::default(),
+            samples: samples.collect(),
+        };
+        let batch = RequestBatch {
+            gateways: vec![(GatewayKey::new("a", "web"), RequestCounts::default())],
+            routes: vec![(0, RouteKey::http("a", "shop"), RequestCounts::default())],
+            responses: vec![RouteResponses {
+                counts: vec![count],
+                ..RouteResponses::default()
+            }],
+            ..RequestBatch::default()
+        };
+        let (mut recent, tenant) = (RecentResponses::default(), TenantId::Namespace("a".into()));
+        recent.add(ShardId(0), &batch, |_| tenant.clone());
+        let samples = recent.samples(&tenant, |_| true);
+        let window = window_of(samples[0]);
+        let errors = frequent::errors(&window, &Window::default(), |_| recurs(&samples));
+        is_rare(&samples) && !errors.is_empty()
+    }
+
+    #[test]
+    fn only_the_problem_of_a_quiet_route_lasts_between_its_requests() {
+        assert!(outlasts_silence(&[0, 300, 600]));
+        assert!(!outlasts_silence(&[0, 300]));
+        assert!(!outlasts_silence(&[0, 1, 2]));
+        assert!(!outlasts_silence(&[0, 600, 1200]));
     }
 }

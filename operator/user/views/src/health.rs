@@ -3,7 +3,7 @@
 use api::condition::messages::Propagation;
 use api::condition::{Reason, types};
 use api::kind::StatusShape;
-use api::{GatewayKey, Kind, ObjectKey, RouteKey};
+use api::{GatewayKey, Kind, ObjectKey, RouteKey, Timestamp};
 use api_admin::version::VersionRecord;
 use api_admin::{Finding, Health, Hold, Rollout, Scope, State};
 use operator_index::Index;
@@ -111,7 +111,8 @@ fn of_served(objects: &Objects<'_>, key: &ObjectKey) -> Option<Health> {
         StatusShape::None => return Some(live()),
     };
     let status = objects.statuses.get(key).unwrap_or_default();
-    Some(of_status(&status, generation, condition))
+    let now = objects.planner.recent_responses().now();
+    Some(of_status(&status, generation, condition, now))
 }
 
 /// The index has the served version of a held object, so its status does not describe that version.
@@ -178,7 +179,7 @@ fn live() -> Health {
     }
 }
 
-fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
+fn of_status(status: &Value, generation: i64, condition: &str, now: Timestamp) -> Health {
     let goal = Condition {
         condition,
         is_strict: false,
@@ -192,7 +193,13 @@ fn of_status(status: &Value, generation: i64, condition: &str) -> Health {
             .find(|of| of["reason"] == reason)
             .map(|of| message(of))
     };
-    let mut problems = Vec::from_iter(defects(status).into_iter().map(|of| of.message));
+    let defects = defects(status);
+    if let [only] = &defects[..]
+        && only.is_expected_at(now)
+    {
+        return Health::new(State::Pending, &only.message);
+    }
+    let mut problems: Vec<_> = defects.into_iter().map(|defect| defect.message).collect();
     let is_waiting = [Reason::Waiting, Reason::Pending, Reason::Partial]
         .into_iter()
         .any(|reason| with_reason(reason).is_some());
@@ -257,7 +264,19 @@ mod tests {
             json!({"type": type_, "status": parts[1], "reason": parts[2], "message": parts[3], "observedGeneration": 2})
         });
         let parent = json!({"controllerName": api::CONTROLLER_NAME, "conditions": Vec::from_iter(conditions)});
-        of_status(&json!({"parents": [parent]}), generation, types::PROPAGATED)
+        let status = json!({"parents": [parent]});
+        of_status(&status, generation, types::PROPAGATED, Timestamp(0))
+    }
+
+    #[test]
+    fn a_new_gateway_without_an_address_is_pending_at_first() {
+        let status = json!({"conditions": [{
+            "type": "Programmed", "status": "False", "reason": "AddressNotAssigned",
+            "message": "no address yet", "observedGeneration": 1,
+            "lastTransitionTime": "1970-01-01T00:00:00Z",
+        }]});
+        let state = |second| of_status(&status, 1, types::PROGRAMMED, Timestamp(second)).state;
+        assert_eq!([state(179), state(180)], [State::Pending, State::Failed]);
     }
 
     #[test]

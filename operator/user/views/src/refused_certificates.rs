@@ -5,7 +5,7 @@ use api::{CertificateKey, Kind, RouteKey, Timestamp};
 use api_admin::{Finding, ObjectRef, Scope};
 use api_snapshot::GatewayEntry;
 use api_snapshot::responses::{SlotLimits, Slots};
-use operator_objects::certificate::{chain_outside_validity, name_mismatch};
+use operator_objects::certificate::{ChainGap, chain_gap, chain_outside_validity, name_mismatch};
 use operator_slo::{Subject, Window};
 
 use crate::advice::ERRORS_MIN;
@@ -15,6 +15,8 @@ use crate::inspector::Objects;
 
 /// Names of a certificate in one text.
 const NAMES_MAX: usize = 3;
+/// Characters of an issuer's name in a text.
+const ISSUER_CHARS_MAX: usize = 100;
 
 /// Why clients refuse the certificates of a listener.
 pub(crate) struct Fault {
@@ -100,6 +102,48 @@ pub(crate) fn fault(
         fix,
         secret: ObjectRef::within(scope, &Kind::Secret.object(&key.namespace, &key.name)),
         is_for_other_hosts: best.is_none(),
+    })
+}
+
+/// Why clients may not trust the certificate for a host. A chain from a private CA can have the
+/// same gap, so only failed handshakes make it a problem.
+pub(crate) fn distrust(
+    objects: &Objects<'_>,
+    scope: &Scope,
+    host: Option<&str>,
+    keys: &[CertificateKey],
+) -> Option<Fault> {
+    let (key, certificate) = keys
+        .iter()
+        .filter_map(|key| Some((key, objects.translation().certificate(key)?)))
+        .filter(|(_, certificate)| host.is_none_or(|host| covers(&certificate.dns_names, host)))
+        .max_by_key(|(_, certificate)| certificate.not_after)?;
+    let add_issuer = "append the intermediate certificates of that issuer to tls.crt of the Secret. If the issuer is a root CA, let the clients trust it";
+    let (cause, fix) = match chain_gap(&certificate.chain)? {
+        ChainGap::SelfSigned => (
+            "its certificate is self-signed, so clients may not trust it".to_owned(),
+            "put a certificate from a CA that the clients trust into the Secret",
+        ),
+        ChainGap::NoIssuer(issuer) => (
+            format!(
+                "its chain can be incomplete: tls.crt has no intermediate certificate, only the leaf from {}",
+                operator_objects::abridge(&issuer, ISSUER_CHARS_MAX)
+            ),
+            add_issuer,
+        ),
+        ChainGap::OtherIssuer(issuer) => (
+            format!(
+                "its chain is broken: tls.crt lacks {}, the issuer of the leaf",
+                operator_objects::abridge(&issuer, ISSUER_CHARS_MAX)
+            ),
+            add_issuer,
+        ),
+    };
+    Some(Fault {
+        cause,
+        fix,
+        secret: ObjectRef::within(scope, &Kind::Secret.object(&key.namespace, &key.name)),
+        is_for_other_hosts: false,
     })
 }
 

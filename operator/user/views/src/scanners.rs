@@ -1,5 +1,7 @@
 //! Recognizes the requests of scanners in the samples of an error. [pure]
 
+use std::net::IpAddr;
+
 /// Segments that scanners try on each site, besides hidden files.
 const PROBED_SEGMENTS: [&str; 10] = [
     "actuator",
@@ -14,10 +16,13 @@ const PROBED_SEGMENTS: [&str; 10] = [
     "xmlrpc.php",
 ];
 
-/// Whether most of these URLs ask for a file that scanners look for.
-pub(crate) fn are_probes<'a>(urls: impl Iterator<Item = &'a str>) -> bool {
-    let (probes, others): (Vec<_>, Vec<_>) = urls.partition(|url| is_probe(url));
-    probes.len() > others.len()
+/// Whether scanners have sent these requests, each a client and a URL: most of them ask for a file
+/// that scanners look for, and at most one is from a client that asks for no such file.
+pub(crate) fn are_probes<'a>(requests: impl Iterator<Item = (IpAddr, &'a str)>) -> bool {
+    let (probes, others): (Vec<_>, Vec<_>) = requests.partition(|(_, url)| is_probe(url));
+    let is_scanner = |client: &IpAddr| probes.iter().any(|(scanner, _)| scanner == client);
+    let of_real_clients = others.iter().filter(|(client, _)| !is_scanner(client));
+    probes.len() > others.len() && of_real_clients.count() <= 1
 }
 
 fn is_probe(url: &str) -> bool {
@@ -66,13 +71,28 @@ mod tests {
                 .iter()
                 .map(|path| format!("http://a.test{path}"))
                 .collect();
-            are_probes(urls.iter().map(String::as_str))
+            are_probes(urls.iter().map(|url| ([192, 0, 2, 1].into(), url.as_str())))
         };
         assert!(check(&["/.env", "/app/.git/config", "/"]));
         assert!(check(&["/phpMyAdmin/index.php"]));
         assert!(!check(&["/.env", "/cart"]));
         assert!(!check(&["/.well-known/acme-challenge/*"]));
         assert!(!check(&[]));
+    }
+
+    #[test]
+    fn a_busy_scanner_does_not_hide_other_clients() {
+        let check = |last_bytes: [u8; 5]| {
+            let urls = ["http://a.test/wp-admin"; 3].into_iter();
+            let clients = last_bytes.map(|last| IpAddr::from([192, 0, 2, last]));
+            are_probes(
+                clients
+                    .into_iter()
+                    .zip(urls.chain(["http://a.test/cart"; 2])),
+            )
+        };
+        assert!(check([1, 1, 1, 1, 2]));
+        assert!(!check([1, 1, 1, 2, 3]));
     }
 
     #[test]

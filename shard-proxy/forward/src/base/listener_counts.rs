@@ -154,6 +154,7 @@ mod tests {
             latency_ms: 0,
             policy: None,
             error: None,
+            alert: None,
         });
     }
 

@@ -334,6 +334,7 @@ pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
             latency_ms: 0,
             policy: None,
             error: None,
+            alert: None,
         }
     });
     gateway.own.count_request(worker.index, None, false);

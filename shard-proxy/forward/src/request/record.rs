@@ -131,6 +131,7 @@ impl responses::RequestDetails for RequestRecord {
             latency_ms: self.latency.as_millis().try_into().unwrap_or(u32::MAX),
             policy: self.policy.as_deref().cloned(),
             error: self.error.as_deref().map(sample_text),
+            alert: None,
         }
     }
 }

@@ -101,12 +101,29 @@ pub(crate) enum ExchangeError {
     Truncated(#[source] Option<io::Error>),
     #[error("malformed response")]
     Head(#[from] HeadError),
+    #[error("the endpoint answers with TLS")]
+    Tls,
+    #[error("the endpoint answers with HTTP/2")]
+    Http2,
     #[error("malformed response")]
     Framing(#[from] Malformed),
     #[error("the endpoint switched to a protocol that was not requested")]
     Protocol,
     #[error("the body of the request is not complete")]
     Upload(#[source] BodyError),
+}
+
+/// Recognizes the first bytes of a server that speaks another protocol.
+#[cold]
+fn refused_head(error: HeadError, input: &[u8]) -> ExchangeError {
+    const ALERT: u8 = 21;
+    const SETTINGS: u8 = 4;
+    const GOAWAY: u8 = 7;
+    match input {
+        [ALERT, 3, ..] => ExchangeError::Tls,
+        [0, _, _, SETTINGS | GOAWAY, ..] => ExchangeError::Http2,
+        _ => ExchangeError::Head(error),
+    }
 }
 
 impl Exchange {
@@ -146,7 +163,8 @@ impl Exchange {
         }
         loop {
             if !self.input.is_empty()
-                && let Some(mut parts) = parse_response(&mut self.input, &mut self.head, limits)?
+                && let Some(mut parts) = parse_response(&mut self.input, &mut self.head, limits)
+                    .map_err(|error| refused_head(error, &self.input))?
             {
                 if parts.status.is_informational() {
                     return Poll::Ready(Ok(match parts.status {

@@ -15,7 +15,7 @@ use super::exchange::{ExchangeBody, ExchangeError, SwitchedEndpoint};
 use super::shared::StreamPermit;
 use super::upload::Upload;
 use crate::base::cause::Cause;
-use crate::protocol::http1::BodyError;
+use crate::protocol::http1::{BodyError, HeadError};
 use crate::protocol::http2::{HeldBytes, ReceivedBody};
 use crate::protocol::pipe::Pipe;
 
@@ -185,7 +185,8 @@ impl SendError {
                 received: Received::Nothing,
                 ..
             } => Some("it closes new connections without a byte, as a server does that expects TLS or a PROXY header, or that crashes".into()),
-            Self::Broken { .. } | Self::Overflow => None,
+            Self::Broken { error, .. } => describe_response(&**error).map(Into::into),
+            Self::Overflow => None,
         }
     }
 
@@ -193,9 +194,11 @@ impl SendError {
         let received = match &error {
             ExchangeError::NoResponse(_) => Received::Nothing,
             ExchangeError::Truncated(_) | ExchangeError::Upload(_) => Received::Part,
-            ExchangeError::Head(_) | ExchangeError::Framing(_) | ExchangeError::Protocol => {
-                Received::Malformed
-            }
+            ExchangeError::Head(_)
+            | ExchangeError::Tls
+            | ExchangeError::Http2
+            | ExchangeError::Framing(_)
+            | ExchangeError::Protocol => Received::Malformed,
         };
         Self::Broken {
             error: error.into(),
@@ -203,6 +206,29 @@ impl SendError {
             received,
         }
     }
+}
+
+fn describe_response(error: &(dyn Error + 'static)) -> Option<&'static str> {
+    const TOO_LARGE: &str = "its response headers are too large, for example because of cookies; the default limit is 64 KiB in 1,000 lines";
+    if let Some(HeadError::TooLarge) = error.downcast_ref() {
+        return Some(TOO_LARGE);
+    }
+    Some(match error.downcast_ref()? {
+        ExchangeError::Head(HeadError::TooLarge) => TOO_LARGE,
+        ExchangeError::Head(HeadError::Malformed) => {
+            "its response is not HTTP/1.1, or has an invalid header"
+        }
+        ExchangeError::Tls => "it expects TLS, so its Service needs a BackendTLSPolicy",
+        ExchangeError::Http2 => {
+            "it speaks only HTTP/2, so the port of its Service needs appProtocol: kubernetes.io/h2c"
+        }
+        ExchangeError::Framing(_) => {
+            "its response has an invalid Content-Length or Transfer-Encoding"
+        }
+        ExchangeError::Protocol => "it switches to a protocol that the client has not asked for",
+        ExchangeError::Truncated(_) => "it closes the connection within its response headers",
+        ExchangeError::NoResponse(_) | ExchangeError::Upload(_) => return None,
+    })
 }
 
 impl From<OpenError> for SendError {

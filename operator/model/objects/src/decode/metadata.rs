@@ -70,7 +70,8 @@ fn changed_by(object: &Value) -> Option<ChangedBy> {
     changes.max_by_key(|change| change.at)
 }
 
-fn timestamp(text: &str) -> Option<Timestamp> {
+/// Reads a time in the form of RFC 3339.
+pub fn timestamp(text: &str) -> Option<Timestamp> {
     let at = text.parse::<jiff::Timestamp>().ok()?;
     Some(Timestamp(at.as_second()))
 }

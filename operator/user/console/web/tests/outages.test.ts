@@ -1,5 +1,7 @@
 // Outages that the dashboards of gateways tend to miss. None may look healthy in any view, and each is one incident with its cause.
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
 import { after, test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import type { GatewayRow, Health, Incident, Page, RouteDetail, ServiceRow } from '../src/api/types';
@@ -7,7 +9,7 @@ import { answerCall, http2Backend, tcpBackend } from './flags/backends';
 import { grpcCall, sendHttp2, times } from './flags/clients';
 import { checkAccessibility, checkWidth, newTab, open, screenshot, shows } from './support/browser';
 import { startLogin } from './support/login';
-import { documents, keyPair, tenant } from './support/manifests';
+import { documents, issuedKeyPair, keyPair, tenant } from './support/manifests';
 import { startSharded } from './support/sharded';
 import { addressOf, head, repeat, sendTcp, sendTls, sendUdp, site } from './support/sites';
 import { startUp } from './support/up';
@@ -42,11 +44,11 @@ function stream(namespace: string, protocol: string) {
 }
 
 /** A Gateway with HTTP and HTTPS, whose certificate is for `host`. */
-function secure(namespace: string, host: string, days: number, spec: object = {}) {
+function secure(namespace: string, host: string, days: number, spec: object = {}, issue = keyPair) {
   const { gateway, route, service, secret } = site(namespace);
   const https = { name: 'https', port: 8443, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 'tls' }] } };
   const http = { name: 'http', port: 8080, protocol: 'HTTP' };
-  return [secret('tls', keyPair(host, days)), gateway([https, http]), route('shop', 'app', spec), service()];
+  return [secret('tls', issue(host, days)), gateway([https, http]), route('shop', 'app', spec), service()];
 }
 
 function withBackend(namespace: string, endpoints: string, spec: object = {}) {
@@ -59,6 +61,13 @@ const answering = (status: string, ...lines: string[]) =>
 const toHttps = { rules: [{ filters: [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https' } }] }] };
 const [guest, shared, grpc, moved] = [site('guest'), site('shared'), site('grpc'), site('moved')];
 const [keyed, throttled, unready, verified] = [site('keyed'), site('throttled'), site('unready'), site('verified')];
+const [keyless, guarded, signed] = [site('keyless'), site('guarded'), site('signed')];
+const JWKS = JSON.stringify({ keys: [generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ format: 'jwk' })] });
+const modern = site('modern');
+const withoutCredentials = {
+  filters: [{ type: 'RequestHeaderModifier', requestHeaderModifier: { remove: ['authorization'] } }],
+  backendRefs: [{ name: 'app', port: 80 }],
+};
 const HEALTHY = ['scanned', 'probed', 'moved', 'behind-cdn', 'one-dead'];
 const up = await startUp({
   'outages.yaml': documents(
@@ -88,6 +97,26 @@ const up = await startUp({
     ...plain('keyed'),
     keyed.object('v1', 'Secret', 'keys', { stringData: { robot: 'key-of-robot' } }),
     keyed.policy('SecurityPolicy', 'shop', { apiKey: { secretRef: { name: 'keys' }, from: [{ type: 'Query', name: 'key' }] } }),
+    ...plain('keyless'),
+    keyless.object('v1', 'Secret', 'keys', { stringData: { robot: 'key-of-robot' } }),
+    keyless.policy('SecurityPolicy', 'shop', { apiKey: { secretRef: { name: 'keys' }, from: [{ type: 'Query', name: 'key' }] } }),
+    ...plain('guarded'),
+    guarded.object('v1', 'Secret', 'users', { stringData: { auth: 'ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=' } }),
+    guarded.policy('SecurityPolicy', 'shop', { basicAuth: { secretRef: { name: 'users' } } }),
+    ...plain('signed'),
+    signed.object('v1', 'ConfigMap', 'keys', { data: { jwks: JWKS } }),
+    signed.policy('SecurityPolicy', 'shop', {
+      jwt: { providers: [{ issuer: 'https://id.test', audiences: ['shop'], jwks: { configMapRef: { name: 'keys', key: 'jwks' } } }] },
+    }),
+    ...secure('unchained', 'shop.test', 90, {}, issuedKeyPair),
+    ...withBackend('cookies', await answering('200 OK', `set-cookie: a=${'a'.repeat(70_000)}`)),
+    ...withBackend('only-h2', await http2Backend((stream) => answerCall(stream, 0))),
+    ...withBackend('only-tls', await tcpBackend((socket) => socket.end(Buffer.from([21, 3, 3, 0, 2, 2, 10])))),
+    ...withBackend('stripped', await answering('401 Unauthorized'), { rules: [withoutCredentials] }),
+    ...secure('modern', 'shop.test', 90),
+    modern.object('shardway.dev/v1alpha1', 'ClientPolicy', 'tls', {
+      spec: { targetRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', name: 'web' }], tls: { minVersion: '1.3' } },
+    }),
     ...plain('throttled'),
     throttled.policy('TrafficPolicy', 'shop', { rateLimits: [{ name: 'all', rate: { count: 1, interval: '1m' } }] }),
     ...plain('unready'),
@@ -134,6 +163,19 @@ async function refuseCertificate(namespace: string) {
     socket.on('error', () => {}).resume();
   };
 }
+/** OpenSSL checks the chain in the handshake, and sends an alert. */
+async function distrust(namespace: string, ...more: string[]) {
+  const { host, port } = await addressOf(up, namespace, 'https');
+  const flags = ['-connect', `${host}:${port}`, '-servername', 'shop.test', '-verify_return_error', ...more];
+  return () => execFile('openssl', ['s_client', ...flags], { timeout: 5000 }, () => {}).stdin?.end();
+}
+async function authorize(namespace: string, credentials: string) {
+  const address = await addressOf(up, namespace);
+  return () => sendTcp(address, `GET / HTTP/1.1\r\nhost: shop.test\r\nauthorization: ${credentials}\r\nconnection: close\r\n\r\n`);
+}
+const foreignToken = [{ alg: 'ES256' }, { iss: 'https://other.test' }, {}].map((part) =>
+  Buffer.from(JSON.stringify(part)).toString('base64url'),
+);
 const [calls, scanned, scannedTls] = [
   await addressOf(up, 'grpc'),
   await addressOf(up, 'scanned', 'http'),
@@ -171,6 +213,12 @@ after(
     await get('late', 'shop.test', '/delay/300'),
     ...(await Promise.all(['dangling', 'all-dead', 'throttled', 'unready', 'verified'].map((name) => get(name)))),
     await get('keyed', 'shop.test', '/?key=former-key'),
+    await get('keyless'),
+    await authorize('guarded', `Basic ${btoa('bob:password')}`),
+    await authorize('signed', `Bearer ${foreignToken.join('.')}`),
+    await distrust('unchained'),
+    await distrust('modern', '-tls1_2'),
+    ...(await Promise.all(['cookies', 'only-h2', 'only-tls', 'stripped'].map((name) => get(name)))),
     await get('typo'),
     await get('tcp'),
     ...(await Promise.all(['one', 'two', 'three'].map((name) => get('shared', `${name}.test`)))),
@@ -208,6 +256,15 @@ const OUTAGES: [string, string, RegExp, RegExp][] = [
   ['late', 'HTTPRoute', /504 \(UT\).*has given up after .*; the route sets timeouts.request 50 ms/, /raise the timeouts/],
   ['all-dead', 'HTTPRoute', /the newest error: connection refused.*127.0.0.1:13.*127.0.0.1:9/, /listens on the targetPort/],
   ['keyed', 'HTTPRoute', /an API key that the Secret does not have.*apiKey of the policy: keys in/, /send a key from the Secret/],
+  ['keyless', 'HTTPRoute', /no credentials in the place where the policy expects them/, /send a key from the Secret/],
+  ['guarded', 'HTTPRoute', /the Secret does not have this user/, /add the user/],
+  ['signed', 'HTTPRoute', /the newest error: the issuer is unknown/, /correct the issuer/],
+  ['unchained', 'Gateway', /no intermediate certificate, only the leaf from CN=Issuer/, /append the intermediate certificates/],
+  ['modern', 'Gateway', /the client speaks at most TLS 1.2, but the ClientPolicy requires TLS 1.3/, /support the TLS versions/],
+  ['cookies', 'HTTPRoute', /its response headers are too large/, /correct the response/],
+  ['only-h2', 'HTTPRoute', /it speaks only HTTP.2, so the port of its Service needs appProtocol/, /protocol of the port/],
+  ['only-tls', 'HTTPRoute', /it expects TLS, so its Service needs a BackendTLSPolicy/, /protocol of the port/],
+  ['stripped', 'HTTPRoute', /got 401: .* a filter of the route removes the header authorization/, /after the filters/],
   ['throttled', 'HTTPRoute', /429 \(RLP\).*rateLimits of the policy: .*1/, /raise the rate/],
   ['verified', 'HTTPRoute', /BackendTLSPolicy verified.app expects TLS with a certificate for app.test/, /this port speaks TLS/],
   ['looping', 'HTTPRoute', /on the listener https the redirect leads back to the same rule/, /with sectionName/],
@@ -302,10 +359,12 @@ test('a mistake and the errors that it causes are one incident, which begins wit
 });
 
 test('the fix for endpoints that are not ready is about their readiness', async () => {
-  const incident = await until('the incident', async () =>
-    (await incidents('namespace=unready')).find(({ cause }) => cause.title === 'A backend has no ready endpoint'),
-  );
-  assert.match(incident.problems[0]?.message ?? '', /although endpoints exist; check the readiness probe/);
+  const [incident, ...others] = await until('the mistake and its errors', async () => {
+    const found = await incidents('namespace=unready');
+    return found.flatMap(({ problems }) => problems).length > 1 && found;
+  });
+  assert.deepEqual([incident?.cause.title, others], ['A backend has no ready endpoint', []]);
+  assert.match(incident?.problems[0]?.message ?? '', /although endpoints exist; check the readiness probe/);
 });
 
 test('a healthy tenant beside them has no problem, although scanners reach it', async (t) => {

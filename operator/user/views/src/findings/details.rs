@@ -3,7 +3,7 @@
 
 use api::{BackendKey, ObjectKey};
 use api_admin::{ObjectRef, ProblemCause, Scope};
-use api_snapshot::config::{ClientValidation, PolicyField};
+use api_snapshot::config::{ClientValidation, Filter, PolicyField};
 use api_snapshot::responses::Outcome;
 use api_snapshot::units::Units;
 use api_snapshot::{GatewayEntry, GatewayEntryKey, decode, encode};
@@ -57,7 +57,7 @@ pub(super) fn of(
             }
             Some(Cause::UpstreamTimeout) => Some(of_timeout(objects, subject, sample)),
             Some(cause) => sample.and_then(|sample| of_policy(objects, scope, cause, sample)),
-            None => None,
+            None => sample.and_then(|sample| of_backend_refusal(objects, subject, sample)),
         }
     };
     let mut details = details.unwrap_or_default();
@@ -108,7 +108,7 @@ fn of_handshake(
         details.fix = Some(if required.is_some() {
             "give each client a valid client certificate from that CA. If the CA was replaced, add the former one to its ca.crt until all clients have new certificates".into()
         } else {
-            "check that clients trust the chain of the listener's certificate, and that they support the TLS versions and cipher suites in its ClientPolicy".into()
+            "check that clients support the TLS versions and cipher suites in the ClientPolicy of the listener, and that they trust its certificate".into()
         });
     }
     // A certificate need not cover a name that no route has.
@@ -116,8 +116,13 @@ fn of_handshake(
     let host = host.map(|sample| host_of(&sample.request.url));
     let host = host.filter(|host| !host.is_empty());
     let now = objects.planner.recent_responses().now();
-    if let Some(fault) = refused_certificates::fault(objects, scope, host, &spec.certificates, now)
-    {
+    let is_refused = sample.is_some_and(|sample| sample.request.has_refused_certificate());
+    let fault = refused_certificates::fault(objects, scope, host, &spec.certificates, now);
+    let fault = fault.or_else(|| {
+        refused_certificates::distrust(objects, scope, host, &spec.certificates)
+            .filter(|_| is_refused)
+    });
+    if let Some(fault) = fault {
         details.facts.insert(0, fault.cause);
         details.fix = Some(fault.fix.into());
         details.object = Some(fault.secret);
@@ -176,6 +181,50 @@ fn of_timeout(objects: &Objects<'_>, subject: &Subject, sample: Option<&KeptSamp
     }
 }
 
+/// A backend can refuse a request for what the filters of its route have done to it.
+fn of_backend_refusal(
+    objects: &Objects<'_>,
+    subject: &Subject,
+    sample: &KeptSample,
+) -> Option<Details> {
+    let outcome = &sample.outcome;
+    let Subject::Route(route) = subject else {
+        return None;
+    };
+    if outcome.is_failure || outcome.backend.is_none() {
+        return None;
+    }
+    let mut changes = Vec::new();
+    for entry in attachments::served_rules(objects, &sample.gateway, route) {
+        let GatewayEntry::Rule(rule) = &entry else {
+            continue;
+        };
+        for change in rule.filters.iter().flat_map(changes_of_request) {
+            changes.extend((!changes.contains(&change)).then_some(change));
+        }
+    }
+    (!changes.is_empty()).then(|| Details {
+        facts: vec![format!("a filter of the route {}", listed(&changes))],
+        fix: Some("check that the backend accepts the request after the filters of the route, and read its log".into()),
+        ..Details::default()
+    })
+}
+
+/// Without values, which can be credentials.
+fn changes_of_request(filter: &Filter) -> Vec<String> {
+    match filter {
+        Filter::RequestHeaders(headers) => {
+            let removed = headers.remove.iter();
+            let removed = removed.map(|name| format!("removes the header {name}"));
+            let set = headers.set.iter();
+            let set = set.map(|header| format!("sets the header {}", header.name));
+            removed.chain(set).collect()
+        }
+        Filter::Rewrite(_) => vec!["rewrites the URL".into()],
+        _ => Vec::new(),
+    }
+}
+
 /// The values of the policy that has refused a request.
 fn of_policy(
     objects: &Objects<'_>,
@@ -208,7 +257,7 @@ fn of_policy(
             Some("send a user and a password from the Secret of the policy, or add the user to it")
         }
         [PolicyField::Jwt(_)] => Some(
-            "send a valid token, or correct the issuer, the audiences or the keys in the policy. The response header WWW-Authenticate has the reason",
+            "send a valid token, or correct the issuer, the audiences or the keys in the policy",
         ),
         _ => None,
     };

@@ -165,8 +165,33 @@ pub(super) fn failure(error: io::Error) -> ConnectionFailure {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => ConnectionCause::TlsLeft,
         _ => ConnectionCause::Tls,
     };
+    let reason = plain_reason(&error).or_else(|| incompatibility(&error).map(str::to_owned));
     ConnectionFailure {
         cause,
-        error: Some(plain_reason(&error).map_or(error, io::Error::other)),
+        error: Some(reason.map_or(error, io::Error::other)),
     }
+}
+
+/// What a client and a listener have not in common. rustls would print the name of a variant.
+fn incompatibility(error: &io::Error) -> Option<&'static str> {
+    use rustls::PeerIncompatible as Lacks;
+    let rustls::Error::PeerIncompatible(lack) = error.get_ref()?.downcast_ref()? else {
+        return None;
+    };
+    Some(match lack {
+        Lacks::SupportedVersionsExtensionRequired => {
+            "the client speaks at most TLS 1.2, but the ClientPolicy requires TLS 1.3"
+        }
+        Lacks::Tls12NotOffered | Lacks::Tls12NotOfferedOrEnabled => {
+            "the client offers no TLS version that the listener allows"
+        }
+        Lacks::NoCipherSuitesInCommon => {
+            "the client offers no cipher suite that the listener allows for its certificate"
+        }
+        Lacks::NoKxGroupsInCommon => "the client offers no key exchange that the listener allows",
+        Lacks::NoSignatureSchemesInCommon => {
+            "the client does not support the type of the certificate's key"
+        }
+        _ => return None,
+    })
 }

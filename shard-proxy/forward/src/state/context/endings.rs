@@ -65,6 +65,7 @@ impl<'a> Arrival<'a> {
             latency_ms: 0,
             policy: None,
             error: error.map(|error| sample_text(&error.to_string())),
+            alert: error.and_then(received_alert),
         }
     }
 }
@@ -120,6 +121,14 @@ impl Worker {
         };
         let mut counters = self.stats.listeners.lock();
         counters.count(ending, Duration::ZERO, || arrival.sample(error));
+    }
+}
+
+fn received_alert(error: &(dyn Error + 'static)) -> Option<u8> {
+    let inner = error.downcast_ref::<std::io::Error>()?.get_ref()?;
+    match inner.downcast_ref()? {
+        rustls::Error::AlertReceived(alert) => Some((*alert).into()),
+        _ => None,
     }
 }
 

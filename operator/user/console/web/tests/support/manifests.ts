@@ -61,9 +61,16 @@ export const ingress = (name: string, path: string, annotations: Record<string, 
 });
 
 /** A self-signed certificate and its key. With 0 days, it expires at once. */
-export function keyPair(host: string, days: number) {
+export const keyPair = (host: string, days: number) => makeKeyPair(host, days, '-key key');
+
+/** A certificate from the CA `Issuer`, without the certificate of that CA. */
+export const issuedKeyPair = (host: string, days: number) => makeKeyPair(host, days, '-force_pubkey public -CA ca -CAkey key');
+
+function makeKeyPair(host: string, days: number, signer: string) {
   const script = `openssl ecparam -genkey -name prime256v1 -noout -out key
-    openssl x509 -new -key key -subj /CN=$1 -days $2 -extfile <(echo subjectAltName=DNS:$1); echo NEXT; cat key`;
+    openssl pkey -in key -pubout -out public
+    openssl x509 -new -key key -subj /CN=Issuer -out ca
+    openssl x509 -new ${signer} -subj /CN=$1 -days $2 -extfile <(echo subjectAltName=DNS:$1); echo NEXT; cat key`;
   const cwd = mkdtempSync(join(tmpdir(), 'shardway-key-'));
   const [certificate = '', key = ''] = execFileSync('bash', ['-ec', script, '-', host, String(days)], { cwd, encoding: 'utf8' }).split(
     'NEXT\n',
