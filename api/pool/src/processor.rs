@@ -22,7 +22,7 @@ pub struct Processor {
     pub body: Option<ProcessorBody>,
     /// Whether the processor also gets the status and the headers of the response.
     pub response_headers: Option<bool>,
-    /// Enforce (default), or Observe: the shard waits for the processor and counts its refusals, but each request passes unchanged.
+    /// Enforce (default), or Observe: the processor gets a copy, and the shard counts its refusals. Each request passes unchanged, without waiting.
     #[schemars(extend("enum" = ["Enforce", "Observe"]))]
     pub mode: Option<String>,
     /// Time for each answer; default: 1s, from 10ms to 1m.

@@ -102,9 +102,24 @@ pub struct ShardUsage {
     #[n(21)]
     #[serde(skip)]
     pub connections: Option<u32>,
+    /// What processors have asked for in vain within [`ISSUER_FAILURE_SECS`].
+    #[cbor(n(22), default, skip_if = "Vec::is_empty")]
+    #[serde(skip)]
+    pub ignored_answers: Vec<IgnoredAnswer>,
 }
 
-/// Time for which a shard reports an [`IssuerFailure`].
+/// A part of a processor's answers that a shard does not apply.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct IgnoredAnswer {
+    /// The SecurityPolicy that lists the processor.
+    #[n(0)]
+    pub policy: api::ObjectKey,
+    /// Names the processor, the part and the fix. It has no text of a client or a processor.
+    #[n(1)]
+    pub message: String,
+}
+
+/// Time for which a shard reports an [`IssuerFailure`] or an [`IgnoredAnswer`].
 pub const ISSUER_FAILURE_SECS: u64 = 120;
 
 /// Why an issuer has not supplied a document, or has refused a login.

@@ -8,7 +8,7 @@ use api::condition::types;
 use api_admin::installation::Problem;
 use api_admin::{ListQuery, ObjectProblem, ObjectRef, Page, ProblemCause, Runbook, Scope};
 use api_snapshot::responses::{SlotLimits, Slots};
-use api_snapshot::usage::IssuerFailure;
+use api_snapshot::usage::{IgnoredAnswer, IssuerFailure};
 use operator_pipeline::Overview;
 use operator_pipeline::handover;
 use operator_status::{Defect, Statuses};
@@ -64,9 +64,19 @@ impl AdminApi {
                 }),
         );
         let statuses = self.statuses.read();
-        let defects =
-            defects(&overview, &statuses).map(|(object, defect)| (object, defect.message.clone()));
-        problems.extend(some_of_each_namespace(defects).into_iter().map(error));
+        let now = super::views::now();
+        let lines = |is_expected: bool| {
+            let selected = defects(&overview, &statuses)
+                .filter(|(_, defect)| defect.is_expected_at(now) == is_expected);
+            some_of_each_namespace(
+                selected.map(|(object, defect)| (object, defect.message.clone())),
+            )
+        };
+        problems.extend(lines(false).into_iter().map(error));
+        let ignored = self.ignored_answers();
+        let ignored = ignored
+            .iter()
+            .map(|answer| (&answer.policy, answer.message.clone()));
         let replaced = some_of_each_namespace(
             statuses
                 .replaced()
@@ -81,7 +91,9 @@ impl AdminApi {
                         issuer_finding(failure)
                     )
                 }))
+                .chain(some_of_each_namespace(ignored))
                 .chain(replaced)
+                .chain(lines(true))
                 .map(|message| Problem {
                     message,
                     error: false,
@@ -142,6 +154,13 @@ impl AdminApi {
             self.inspector
                 .issuer_problems(scope, self.issuer_failures())?,
         );
+        let ignored = self.ignored_answers().into_iter();
+        let visible = ignored.filter(|answer| scope.contains(&answer.policy.namespace));
+        others.extend(visible.map(|answer| ObjectProblem {
+            object: Some((&answer.policy).into()),
+            is_traffic: true,
+            ..note(&answer.message)
+        }));
         Ok(Inspected { orphans, others })
     }
 
@@ -193,11 +212,14 @@ impl AdminApi {
             is_visible(Some(object))
                 && search.matches_text(|| format!("{object} {}", defect.message))
         });
-        let (mut slots, mut omitted) = (Slots::new(LISTED), 0);
+        let (mut slots, mut omitted, now) = (Slots::new(LISTED), 0, super::views::now());
         for (object, defect) in defects {
             if slots.take(&object.namespace) {
                 let group = defect_cause(&object.namespace, defect);
-                all.push(error(Some(object), &defect.message, group));
+                all.push(ObjectProblem {
+                    error: !defect.is_expected_at(now),
+                    ..error(Some(object), &defect.message, group)
+                });
             } else {
                 omitted += 1;
             }
@@ -217,6 +239,15 @@ impl AdminApi {
         let failures = connected.flat_map(|shard| shard.load.usage.issuer_failures.clone());
         let by_namespace = BTreeMap::from_iter(failures.map(|one| (one.namespace.clone(), one)));
         by_namespace.into_values().collect()
+    }
+
+    /// What processors have recently asked any shard for in vain.
+    fn ignored_answers(&self) -> BTreeSet<IgnoredAnswer> {
+        let shards = self.distributor.shards().into_iter();
+        let connected = shards.filter(|shard| shard.connected);
+        connected
+            .flat_map(|shard| shard.load.usage.ignored_answers.clone())
+            .collect()
     }
 
     /// Returns the failed writes of statuses and Events, and a note if the API server is overloaded.

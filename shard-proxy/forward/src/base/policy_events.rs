@@ -32,6 +32,7 @@ events! {
     IssuerFailed = "issuer_failed",
     IssuerFetched = "issuer_fetched",
     PasswordChecked = "password_checked",
+    ProcessorAnswerIgnored = "processor_answer_ignored",
     ProcessorBusy = "processor_busy",
     ProcessorSkipped = "processor_skipped",
     RefreshUnshared = "refresh_unshared",

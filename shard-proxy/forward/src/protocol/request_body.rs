@@ -2,6 +2,7 @@
 
 mod checked;
 mod outbox;
+mod prefix;
 mod recording;
 mod stream;
 mod tee;
@@ -33,6 +34,7 @@ use crate::tenancy::throttle::Throttle;
 
 pub(crate) use self::checked::{Buffer, CheckedBody};
 pub(crate) use self::outbox::Outbox;
+pub(crate) use self::prefix::PrefixCopy;
 pub(crate) use self::recording::Recording;
 pub(crate) use self::stream::StreamBody;
 pub(crate) use self::tee::{CopyProgress, TeeBody};
@@ -245,7 +247,7 @@ pub(crate) enum RequestBody {
     Stream(StreamBody, Length, ReusedRc<Progress>),
     /// It may be sent again.
     Replay(ReplayBody),
-    /// Mirrors get copies of it.
+    /// Mirrors or observers get copies of it.
     Tee(Box<TeeBody>),
     /// Filters have read or limited it.
     Checked(Box<CheckedBody>),
@@ -274,6 +276,7 @@ impl RequestBody {
             Self::Http1(body, ..) => !body.has_arrived(),
             Self::Stream(body, ..) => !body.has_arrived(),
             Self::Replay(body) => body.can_stall(),
+            Self::Tee(body) => body.can_stall(),
             _ => true,
         }
     }

@@ -5,11 +5,12 @@
 //!                   |  ^           |  ^            |  ^          |
 //!   processor       v  answer      v  answer       v  answer     v
 //! ```
-//! Each answer continues with changed headers, or replaces the response. `phases/steps/processor.rs` opens the stream, and `phases/process.rs`
-//! decides what a failure means.
+//! Each answer continues with changed headers, or replaces the response. `phases/steps/processor.rs` makes the messages of a
+//! request, and `phases/process.rs` decides what a failure means. A processor that only observes gets the same messages from another task.
 
 mod answer;
 mod encode;
+mod ignored;
 mod messages;
 
 use std::future::poll_fn;
@@ -19,10 +20,12 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http::StatusCode;
 use shard_proxy_table::step::Processor;
+use tokio::sync::oneshot;
 
 use self::answer::Inbox;
-pub(crate) use self::answer::{Answer, Failure, Immediate, MessageKind, Mutation, fuzz};
+pub(crate) use self::answer::{Answer, Failure, Immediate, Mutation, Question, fuzz};
 pub(crate) use self::encode::{RequestContext, request_body, request_head, response_head};
+pub(crate) use self::ignored::{Ignored, IgnoredParts};
 use crate::base::cause::Cause;
 use crate::protocol::grpc;
 use crate::protocol::request_body::Outbox;
@@ -46,16 +49,28 @@ pub(crate) struct Stream {
     memory: QuotaPart,
 }
 
-/// A processor that waits for the head of the response.
+/// The processors that wait for the head of the response.
 pub(crate) struct AwaitingResponse {
+    pub(crate) first: Waiter,
+    /// They got the request before the first one.
+    pub(crate) next: Option<Box<Self>>,
+}
+
+pub(crate) enum Waiter {
+    /// The response waits for its answer.
+    Enforced(Box<ParkedCall>),
+    /// The task of an observer gets the message, and whether the response has a body.
+    Observer(oneshot::Sender<(Bytes, bool)>),
+}
+
+/// A call between the answer about the request and the head of the response.
+pub(crate) struct ParkedCall {
     pub(crate) processor: Arc<Processor<BackendHandle>>,
     pub(crate) stream: Stream,
     /// The memory of the waiting stream.
-    pub(crate) parked: QuotaPart,
+    pub(crate) memory: QuotaPart,
     /// The deadline of the whole request (`timeouts.request`).
     pub(crate) deadline: Option<Instant>,
-    /// The processor that gets the response next. It got the request before this one.
-    pub(crate) next: Option<Box<Self>>,
 }
 
 impl Stream {
@@ -80,22 +95,27 @@ impl Stream {
     /// Sends the pieces of one message, and waits for the answer.
     pub(crate) async fn ask(
         &mut self,
-        kind: MessageKind,
+        question: Question<'_>,
         message: impl IntoIterator<Item = Bytes>,
         timeout_ms: u32,
+        ignored: &mut IgnoredParts,
     ) -> Result<Answer, Failure> {
         message
             .into_iter()
             .for_each(|piece| self.outbox.push(piece));
         let limit = Duration::from_millis(timeout_ms.into());
-        let answer = tokio::time::timeout(limit, self.next_answer(kind)).await;
+        let answer = tokio::time::timeout(limit, self.next_answer(question, ignored)).await;
         answer.unwrap_or(Err(Failure::Call(Cause::UpstreamTimeout)))
     }
 
     /// Waits for the answer to a message that was sent already.
-    pub(crate) async fn next_answer(&mut self, kind: MessageKind) -> Result<Answer, Failure> {
+    pub(crate) async fn next_answer(
+        &mut self,
+        question: Question<'_>,
+        ignored: &mut IgnoredParts,
+    ) -> Result<Answer, Failure> {
         loop {
-            if let Some(answer) = self.inbox.take_answer(kind)? {
+            if let Some(answer) = self.inbox.take_answer(question, ignored)? {
                 return Ok(answer);
             }
             let Some(frame) = poll_fn(|cx| self.body.poll_frame(cx)).await else {
@@ -121,10 +141,11 @@ impl Stream {
         let Self {
             outbox,
             body,
-            memory,
+            mut memory,
             ..
         } = self;
         outbox.close();
+        memory.shrink_to(CLOSE_BYTES_MAX);
         crate::tenancy::scheduler::spawn(async move {
             let _ = tokio::time::timeout(CLOSE_MAX, body.discard(CLOSE_BYTES_MAX)).await;
             drop(memory);

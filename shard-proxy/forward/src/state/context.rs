@@ -86,6 +86,8 @@ pub(crate) struct Worker {
     pub(crate) retry_bytes: Arc<Quota>,
     /// Memory of the copies for mirrors, bytes.
     pub(crate) mirror_bytes: Arc<Quota>,
+    /// Memory of the copies for processors that only observe, bytes.
+    pub(crate) observer_bytes: Arc<Quota>,
     /// Memory of calls of authorizers and processors, bytes. Slow uploads cannot use it up.
     pub(crate) authorizer_bytes: Arc<Quota>,
     /// Memory of buffered bodies, and of the streams of processors that wait for a response, bytes.
@@ -110,6 +112,8 @@ pub(crate) struct Worker {
     pub(crate) authorizer_logged: LogPause,
     /// When it last logged the failure of a processor.
     pub(crate) processor_logged: LogPause,
+    /// For the answers of processors that have no effect.
+    pub(crate) ignored_logged: LogPause,
     /// When it last logged that no shard of a member answers.
     pub(crate) hop_logged: LogPause,
     seed: Cell<u64>,
@@ -144,6 +148,7 @@ impl Worker {
             issuer_logged: LogPause::default(),
             observed_logged: LogPause::default(),
             mirror_bytes: Quota::new(config.mirror_bytes_max()),
+            observer_bytes: Quota::new(config.mirror_bytes_max()),
             config,
             stats,
             phase: Cell::new(Phase::Serving),
@@ -162,6 +167,7 @@ impl Worker {
             limits_logged: Default::default(),
             authorizer_logged: LogPause::default(),
             processor_logged: LogPause::default(),
+            ignored_logged: LogPause::default(),
             seed: Cell::new(std::hash::BuildHasher::hash_one(
                 &std::hash::RandomState::new(),
                 index,

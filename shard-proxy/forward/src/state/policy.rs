@@ -10,9 +10,9 @@
 //! | callers of refreshes | `refreshes.rs`, for each Gateway | each shard calls the issuer |
 
 mod issuer;
-mod issuer_failures;
 mod key_set;
 mod limits;
+mod notes;
 mod passwords;
 mod refreshes;
 mod verified;
@@ -22,6 +22,7 @@ use std::sync::Arc;
 
 use api::GatewayKey;
 use api_snapshot::policy_facts::{DataContent, PolicyData, PolicyDataKey};
+use api_snapshot::usage::{IgnoredAnswer, IssuerFailure};
 use api_snapshot::{Fact, FactKey};
 use api_telemetry::metrics::Sink;
 use arc_swap::ArcSwap;
@@ -31,9 +32,9 @@ use parking_lot::Mutex;
 pub(crate) use self::issuer::{
     Content, DOCUMENT_BYTES_MAX, Discovery, Document, DocumentKey, Issuers,
 };
-use self::issuer_failures::IssuerFailures;
 pub(crate) use self::key_set::{Expected, KeySet, TokenError, unverified_claims};
 pub(crate) use self::limits::Limits;
+use self::notes::Notes;
 pub(crate) use self::passwords::Passwords;
 pub(crate) use self::refreshes::{Refreshed, Refreshes, Tokens};
 pub(crate) use self::verified::{Verified, VerifiedCache};
@@ -52,7 +53,9 @@ pub(crate) struct PolicyState {
     passwords: Arc<Passwords>,
     slow_passwords: Arc<Passwords>,
     pub(crate) issuers: Issuers,
-    pub(crate) issuer_failures: IssuerFailures,
+    /// One for each namespace.
+    pub(crate) issuer_failures: Notes<IssuerFailure>,
+    pub(crate) ignored_answers: Notes<IgnoredAnswer>,
     pub(crate) refreshes: Arc<Refreshes>,
     pub(crate) events: Arc<Events>,
     pub(crate) backends: Arc<Backends>,
@@ -78,7 +81,8 @@ impl PolicyState {
             passwords: Passwords::new(config, 4.0, Arc::clone(&events)),
             slow_passwords: Passwords::new(config, 8.0, Arc::clone(&events)),
             issuers: Issuers::new(),
-            issuer_failures: IssuerFailures::default(),
+            issuer_failures: Notes::default(),
+            ignored_answers: Notes::default(),
             refreshes: Refreshes::new(Arc::clone(&events)),
             events,
             backends,

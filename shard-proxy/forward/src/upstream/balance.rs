@@ -131,6 +131,12 @@ impl BackendHandle {
         })
     }
 
+    /// The hash by which [`Self::choose_for`] would choose now, for a call that outlasts its request.
+    pub(crate) fn hash_of(&self, hash: impl FnOnce(&HashKey) -> Option<u64>) -> Option<u64> {
+        let endpoints = self.0.endpoints.load();
+        hash(endpoints.policy.as_ref()?.settings.hash_by.as_ref()?)
+    }
+
     #[inline(never)]
     fn choose_marked(
         &self,

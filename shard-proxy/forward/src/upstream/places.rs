@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock};
 use super::BackendHandle;
 use crate::tenancy::quota::{Quota, QuotaPart};
 
-/// Copies in flight to one backend, for the whole shard. Mirrors are often test systems, which may be slow or hang.
+/// Copies in flight to one backend, for the whole shard. No client waits for a mirror or an observer,
+/// so only this limits a slow one.
 const COPIES_MAX: usize = 256;
 /// Requests that wait for one processor, for the whole shard. Its CPU is outside the scheduler, so only this divides it among tenants.
 const PROCESSOR_CALLS_MAX: usize = 1024;
@@ -18,9 +19,9 @@ pub(super) struct Places {
 }
 
 impl BackendHandle {
-    /// Counts a copy of a request until the result is dropped. `None` if too many are in flight, for all or for the `namespace` of the route.
-    pub(crate) fn copy_permit(&self, namespace: &str) -> Option<QuotaPart> {
-        take(&self.0.places.copies, COPIES_MAX, namespace)
+    /// Counts a copy of a request until the result is dropped. `None` if too many are in flight, for all or for their `owner`.
+    pub(crate) fn copy_permit(&self, owner: &str) -> Option<QuotaPart> {
+        take(&self.0.places.copies, COPIES_MAX, owner)
     }
 
     /// Counts a request that waits for this processor until the result is dropped. `None` if too many wait, for all or for the `tenant`.

@@ -1,6 +1,6 @@
 //! `processors`, with broken processors and beside other fields.
 
-use std::io::Write;
+use std::io::{Read, Write};
 
 use api::{Kind, RouteKey, RouteKind};
 use api_snapshot::config::ProcessedBody::{Prefix, Whole};
@@ -87,6 +87,7 @@ fn a_processor_gets_the_normal_path_and_its_context_and_cannot_change_the_framin
 fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
     let head = |common: &[u8]| message(&field(1, &field(1, common)));
     let replaced_body = [&[1 << 3, 1][..], &field(3, &field(1, b"new"))].concat();
+    let replaced_method = [&[1 << 3, 1][..], &set(&[(":method", "PUT")])].concat();
     let more_time = [&[0, 0, 0, 0, 2][..], &field(10, &[])].concat();
     let cases = [
         ("an error", Act::End("13"), true),
@@ -109,7 +110,13 @@ fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
             head(&set(&[(":path", "/other"), ("a", "\n")])),
             false,
         ),
-        ("another host", head(&set(&[("host", "b.test")])), false),
+        (
+            "64 KiB of headers",
+            head(&set(&[("a", &"b".repeat(66_000))])),
+            false,
+        ),
+        ("another :Path", head(&set(&[(":Path", "/other")])), false),
+        ("another method", head(&replaced_method), false),
         ("another body", head(&replaced_body), false),
         ("a streamed response", message(&field(11, &[])), false),
         ("a huge message", Act::Send(vec![0, 0xff, 0, 0, 0]), false),
@@ -118,7 +125,7 @@ fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
     ];
     let site = Site::new([]);
     for (name, act, can_be_skipped) in cases {
-        let waits = ["silence", "a part of a message"].contains(&name);
+        let waits = ["silence", "a part of a message", "more time, twice"].contains(&name);
         let _server = Server::start(&site, "p", move |_| act.clone());
         let if_open = if can_be_skipped { 200 } else { 503 };
         for (mode, expected) in [(FailsClosed, 503), (FailsOpen, if_open), (Observes, 200)] {
@@ -130,7 +137,7 @@ fn nonsense_fails_closed_and_a_client_cannot_make_a_processor_fail_open() {
             assert_eq!(site.get("/", &[]).status(), expected, "{name}, {mode:?}");
         }
     }
-    assert_eq!(site.backend.seen().len(), 10 + 18);
+    assert_eq!(site.backend.seen().len(), 10 + 20);
 }
 
 #[test]
@@ -173,7 +180,9 @@ fn a_request_for_another_mode_has_no_effect_alone_or_beside_an_answer() {
     };
     let alone = [bytes(message(&field(9, &[]))), bytes(reply(403, &[]))].concat();
     let beside = message(&[field(9, &[]), field(7, &[])].concat());
-    for act in [Act::Send(alone), beside] {
+    let more_time = bytes(message(&field(10, &[]))).repeat(2);
+    let late = [more_time, bytes(reply(403, &[]))].concat();
+    for act in [Act::Send(alone), beside, Act::Send(late)] {
         let _server = Server::start(&site, "p", move |_| act.clone());
         assert_eq!(site.get("/", &[]).status(), 403);
     }
@@ -273,11 +282,156 @@ fn a_processor_that_observes_changes_nothing() {
         None => question.proceed(&set(&[("x-new", "1"), (":status", "500")])),
     });
     assert_eq!(post(&site, "123456").forwarded().body_text(), "123456");
+    wait_for(|| (refusals(&site) == [0, 1]).then_some(()));
     assert_eq!(body_of(&server), Some(("1234".into(), false)));
     let response = site.get("/%61", &[]);
     assert_eq!(response.forwarded().target(), "/%61");
     assert!(!response.text().contains("x-new"));
+    wait_for(|| server.take_questions().pop()?.response);
     assert_eq!(refusals(&site), [0, 1]);
+}
+
+#[test]
+fn no_request_waits_for_a_processor_that_observes() {
+    let site = Site::new([processors([processor("p", |one| {
+        (one.mode, one.body, one.gets_response_headers) = (Observes, Some(Whole(8)), true);
+    })])]);
+    let _frozen = Server::start(&site, "p", |_| Act::Stall);
+    // A tenant has 128 places for copies.
+    for _ in 0..130 {
+        assert_eq!(post(&site, "1234").forwarded().body_text(), "1234");
+    }
+    wait_for(|| (site.events("processor_skipped") == 2).then_some(()));
+}
+
+#[test]
+fn a_backend_gets_a_stream_while_an_observer_waits_for_its_body() {
+    let site = Site::new([processors([processor("p", |one| {
+        (one.mode, one.body) = (Observes, Some(Whole(8)));
+    })])]);
+    let server = Server::start(&site, "p", |question| question.proceed(&[]));
+    let backend = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    site.shard
+        .backend("a", Http1, &[backend.local_addr().unwrap()]);
+    let mut client = site.send(
+        "POST",
+        "/",
+        &[("transfer-encoding", "chunked")],
+        "2\r\nab\r\n",
+    );
+    let (mut connection, _) = backend.accept().unwrap();
+    let mut read_until = |end: &str| {
+        let mut text = Vec::new();
+        while !text.ends_with(end.as_bytes()) {
+            let mut byte = [0];
+            connection.read_exact(&mut byte).unwrap();
+            text.extend(byte);
+        }
+    };
+    read_until("\r\nab\r\n");
+    client
+        .write_all(b"1\r\nc\r\n0\r\nx-sum: 1\r\n\r\n")
+        .unwrap();
+    read_until("x-sum: 1\r\n");
+    assert_eq!(wait_for(|| body_of(&server)), ("abc".into(), true));
+}
+
+#[test]
+fn an_observer_also_gets_the_bytes_that_an_earlier_processor_has_buffered() {
+    let site = Site::new([processors([
+        processor("first", |one| one.body = Some(Prefix(2))),
+        processor("p", |one| (one.mode, one.body) = (Observes, Some(Whole(8)))),
+    ])]);
+    let [_first, observer] =
+        ["first", "p"].map(|name| Server::start(&site, name, |question| question.proceed(&[])));
+    let response = post_chunks(&site, &["123", "45"]);
+    assert_eq!(response.forwarded().body_text(), "12345");
+    assert_eq!(wait_for(|| body_of(&observer)), ("12345".into(), true));
+}
+
+#[test]
+fn a_processor_can_return_the_body_that_it_got_and_send_a_large_page() {
+    let site = Site::new([processors([processor("p", |one| {
+        one.body = Some(Whole(1 << 20));
+    })])]);
+    let page = "p".repeat(2_000_000);
+    let refusal = reply(403, &field(3, page.as_bytes()));
+    let _server = Server::start(&site, "p", move |question| match &question.body {
+        Some(body) if body.text == "refuse" => refusal.clone(),
+        Some(body) => {
+            let masked = body.text.replace("secret", "******");
+            question.proceed(&field(3, &field(1, masked.as_bytes())))
+        }
+        None => question.proceed(&[]),
+    });
+    let long = "x".repeat(200_000);
+    assert_eq!(post(&site, &long).forwarded().body_text(), long);
+    assert_eq!(post(&site, "a secret").status(), 503);
+    let refused = post(&site, "refuse");
+    assert_eq!(
+        (refused.status(), refused.body_text().len()),
+        (403, page.len())
+    );
+    assert_eq!(site.events("processor_answer_ignored"), 0);
+}
+
+#[test]
+fn each_ignored_part_of_an_answer_is_counted_and_reported() {
+    let head = |common: &[u8]| field(1, &field(1, common));
+    let beside = |other: Vec<u8>| [head(&[]), other].concat();
+    let mode = |tag: u8| beside(field(9, &[tag << 3, 1]));
+    let cases = [
+        (mode(3), "set `body`"),
+        (mode(2), "set `responseHeaders`"),
+        (mode(4), "the response body"),
+        (beside(field(8, &field(1, &[]))), "dynamic_metadata"),
+        (
+            head(&[set(&[("x-a", "1")]), vec![5 << 3, 1]].concat()),
+            "clear_route_cache",
+        ),
+        (head(&set(&[("host", "b.test")])), "sets the host"),
+        (head(&set(&[("connection", "x")])), "of the framing"),
+        (head(&field(3, &field(1, b"new"))), "CONTINUE_AND_REPLACE"),
+    ];
+    let site = Site::new([processors([processor("p", |_| {})])]);
+    for (count, (answer, expected)) in (1..).zip(cases) {
+        let _server = Server::start(&site, "p", move |_| message(&answer));
+        let forwarded = post(&site, "old").forwarded();
+        assert_eq!(forwarded.header("host"), Some("a.test"));
+        assert_eq!(forwarded.body_text(), "old");
+        assert_eq!(site.events("processor_answer_ignored"), count, "{expected}");
+        let note = wait_for(|| {
+            let mut reported = site.shard.plane.usage().ignored_answers.into_iter();
+            reported.find(|note| note.message.contains(expected))
+        });
+        assert_eq!(note.policy, Kind::SecurityPolicy.object("shop", "0"));
+    }
+    // Without a body, the processor lacks nothing.
+    let answer = mode(3);
+    let _server = Server::start(&site, "p", move |_| message(&answer));
+    assert_eq!(site.get("/", &[]).status(), 200);
+    assert_eq!(site.events("processor_answer_ignored"), 8);
+}
+
+#[test]
+fn the_processors_of_a_request_get_one_id_that_no_client_can_choose() {
+    let site = Site::new([processors(["p", "q"].map(|name| processor(name, |_| {})))]);
+    let servers =
+        ["p", "q"].map(|name| Server::start(&site, name, |question| question.proceed(&[])));
+    let ids = || {
+        let response = site.get("/", &[("x-request-id", "chosen")]);
+        assert_eq!(response.forwarded().header("x-request-id"), Some("chosen"));
+        servers.each_ref().map(|server| {
+            let question = server.take_questions().remove(0);
+            assert!(question.has("x-original-request-id\x1a\x06chosen"));
+            let head = String::from_utf8_lossy(&question.head.unwrap().headers).into_owned();
+            let (_, id) = head.split_once("x-request-id\x1a\x20").unwrap();
+            id.to_owned()
+        })
+    };
+    let [first, second] = [ids(), ids()];
+    assert_eq!(first[0], first[1]);
+    assert_ne!(first[0], second[0]);
 }
 
 #[test]

@@ -111,7 +111,7 @@ causes! {
     /// A processor has answered the request itself. The client gets its response.
     ProcessorAnswered = "PR", FORBIDDEN, "a processor has answered the request\n";
     /// A processor gave no valid answer in time.
-    ProcessorFailed = "PRF", SERVICE_UNAVAILABLE, "a processor of this request is not available; the log of the shard has the reason\n";
+    ProcessorFailed = "PRF", SERVICE_UNAVAILABLE, "a processor of this request has failed; the log of the shard has the reason\n";
     /// An attempt failed, and the XBackendTrafficPolicy of the backend permits no retry.
     RetryConstraint = "URX", SERVICE_UNAVAILABLE, "this backend failed, and its retry budget is used up\n";
     /// The request has passed too many shards.

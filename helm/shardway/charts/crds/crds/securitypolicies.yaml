@@ -1053,7 +1053,7 @@ spec:
                       maxProperties: 16
                       type: object
                     mode:
-                      description: "Enforce (default), or Observe: the shard waits for the processor and counts its refusals, but each request passes unchanged."
+                      description: "Enforce (default), or Observe: the processor gets a copy, and the shard counts its refusals. Each request passes unchanged, without waiting."
                       enum:
                       - Enforce
                       - Observe

@@ -187,6 +187,7 @@ impl DataPlane {
             awake: self.backends.take_awake(),
             stages: self.observe_stages(),
             issuer_failures: self.policies.issuer_failures.recent(Instant::now()),
+            ignored_answers: self.policies.ignored_answers.recent(Instant::now()),
             gateways: self.gateway_rates(meter, period),
             requests: self.request_batch(meter),
             ..ShardUsage::default()

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes};
 use http_body::{Body, Frame};
 
-use super::{BodyState, Progress, RequestBody};
+use super::{BodyState, PrefixCopy, Progress, RequestBody, TeeBody};
 use crate::base::cause::Cause;
 use crate::base::reuse::ReusedRc;
 use crate::protocol::http1::{BodyError, Length};
@@ -98,10 +98,7 @@ impl CheckedBody {
     /// Receives data until the body ends, or until a byte does not fit.
     async fn fill(&mut self, buffer: &mut Buffer, progress: &Progress) -> Result<(), Cause> {
         loop {
-            let fitting = self
-                .overflow
-                .len()
-                .min(buffer.bytes_max - buffer.bytes.len());
+            let fitting = self.overflow.len().min(buffer.room());
             buffer.push(&self.overflow[..fitting])?;
             self.overflow.advance(fitting);
             if !self.overflow.is_empty() {
@@ -120,6 +117,26 @@ impl CheckedBody {
             self.overflow =
                 data.map_err(|_| progress.failure().unwrap_or(Cause::DownstreamClosed))?;
         }
+    }
+
+    /// Copies the start of the body into `prefix` while it passes, without a delay or a change.
+    /// `waiting` counts the bytes until the copy takes them.
+    ///
+    /// # Errors
+    /// If the memory has no room for the bytes that have been received.
+    pub(crate) fn copy_prefix(
+        &mut self,
+        prefix: Buffer,
+        waiting: QuotaPart,
+    ) -> Result<PrefixCopy, Cause> {
+        let received = [self.buffered.as_deref().unwrap_or_default(), &self.overflow];
+        let rest = (!self.has_source_ended).then(|| {
+            let mut tee = TeeBody::new(std::mem::replace(&mut self.source, RequestBody::Empty));
+            let (rest, _) = tee.copy(waiting);
+            self.source = RequestBody::Tee(Box::new(tee));
+            rest
+        });
+        PrefixCopy::new(prefix, received, rest)
     }
 
     /// Whether [`CheckedBody::buffer`] has returned the whole body.
@@ -205,6 +222,11 @@ impl Buffer {
         }
         self.bytes.extend_from_slice(data);
         Ok(())
+    }
+
+    /// The number of bytes that it can still take.
+    pub(super) fn room(&self) -> usize {
+        self.bytes_max - self.bytes.len()
     }
 
     /// The memory counts until the last clone of the result is dropped.

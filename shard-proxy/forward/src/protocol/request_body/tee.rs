@@ -89,6 +89,10 @@ impl TeeBody {
         self.body.length()
     }
 
+    pub(crate) fn can_stall(&self) -> bool {
+        self.body.can_stall()
+    }
+
     pub(crate) fn progress(&self) -> Option<ReusedRc<Progress>> {
         self.body.progress()
     }

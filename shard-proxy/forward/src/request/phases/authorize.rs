@@ -100,6 +100,7 @@ pub(super) async fn authorize(
         timeout: question.options.map_or(TIMEOUT, |options| {
             Duration::from_millis(options.timeout_ms.into())
         }),
+        may_queue: true,
         hash: &|key| super::send::hash(key, question.connection, question.parts),
     };
     let allows_on_failure = question

@@ -29,6 +29,8 @@ pub(super) struct Call<'a> {
     pub(super) namespace: &'a str,
     /// Time for all attempts, up to the end of the response.
     pub(super) timeout: Duration,
+    /// Whether it waits for a place if the backend is at its limit of requests.
+    pub(super) may_queue: bool,
     /// Selects the endpoint if the backend has `loadBalancing` by a hash.
     pub(super) hash: &'a dyn Fn(&HashKey) -> Option<u64>,
 }
@@ -98,6 +100,9 @@ async fn send<'b>(
     for attempt in 0..ATTEMPTS_MAX {
         let in_flight = match backend.choose_for(worker.random(), &tried, call.hash) {
             None if backend.is_full(&tried) => {
+                if !call.may_queue {
+                    return Err(Cause::EndpointsBusy);
+                }
                 *has_queued = true;
                 let place = worker.queue_waits.part(call.namespace);
                 backend

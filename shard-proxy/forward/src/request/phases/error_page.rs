@@ -61,6 +61,7 @@ async fn fetch(status: StatusCode, record: &RequestRecord) -> Option<Response<By
         backend,
         namespace,
         timeout: TIMEOUT,
+        may_queue: true,
         hash: &|_| None,
     };
     if memory.grow(CALL_BYTES)

@@ -158,6 +158,9 @@ impl Passage<'_> {
                     {
                         return Err(Cause::Unauthenticated.into());
                     }
+                    if matches!(reply, Reply::Refuse(Cause::Unauthenticated, _)) {
+                        self.note_missing_credentials();
+                    }
                     return Err(self.refusal_of_group(self.reply(reply), chain, progress));
                 }
                 Flow::Need(need) => need,
@@ -264,6 +267,8 @@ impl Passage<'_> {
         match met {
             Ok(Met::Passed) => run.pass(chain.steps),
             Ok(Met::Authenticated(identity)) => {
+                // An earlier alternative can have noted why it refused.
+                self.record.error = None;
                 if let (Some(line), Some(user)) = (&mut self.record.line, &identity.user) {
                     line.set_user(user);
                 }
@@ -317,6 +322,12 @@ impl Passage<'_> {
             Need::Password(step) => self.known_password(step),
             Need::Token(step) => self.known_token(step),
             Need::Login(step) => self.current_session(step, chain)?,
+            Need::Process(processor) if !processor.spec.is_enforced() => {
+                // An observer is trusted no more than the backend.
+                self.remove_login_cookies();
+                self.observe(processor, chain);
+                return Ok(Met::Passed);
+            }
             Need::Call(_) | Need::Process(_) => None,
         };
         Ok(identity.map_or(Met::NotYet, Met::Authenticated))

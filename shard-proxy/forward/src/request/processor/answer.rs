@@ -1,12 +1,16 @@
 //! From the bytes of a processor to its answers, and from an answer to changed headers. [pure]
 
 use bytes::{Buf, Bytes, BytesMut};
-use http::header::CONTENT_TYPE;
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderValue, StatusCode};
 use prost::Message;
 use shard_proxy_table::head::{Headers, Response};
 
-use super::messages::{CommonResponse, HeaderMutation, ImmediateResponse, ProcessingResponse};
+use super::ignored::{Ignored, IgnoredParts};
+use super::messages::{
+    BodyMutation, CommonResponse, HeaderMutation, ImmediateResponse, ProcessingResponse,
+    bytes_beside_bodies,
+};
 use crate::base::cause::Cause;
 use crate::header_change::{Action, HeaderChange};
 use crate::headers::{remove_with_aliases, sanitize_response};
@@ -15,15 +19,17 @@ use crate::protocol::http1::has_body;
 use crate::request::envoy::{ENTRIES_MAX, PREFIX_BYTES, header_changes, limited};
 use crate::state::authorizer_changes::{HEAD_BYTES_MAX, HEADER_LINES_MAX, is_changeable};
 
-/// Largest message of a processor, bytes. Decoding can need fifty times as much.
-const MESSAGE_BYTES_MAX: usize = 64 * 1024;
+/// Largest message of a processor, bytes. It is the default limit of gRPC.
+const MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Largest part of a message beside its body, bytes.
+const FIELDS_BYTES_MAX: usize = 64 * 1024;
 
 /// The message for which the shard expects an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MessageKind {
-    RequestHead,
-    RequestBody,
-    ResponseHead,
+pub(crate) enum Question<'a> {
+    RequestHead { has_body: bool },
+    RequestBody(&'a [u8]),
+    ResponseHead { has_body: bool },
 }
 
 pub(crate) enum Answer {
@@ -63,7 +69,9 @@ pub(crate) enum Failure {
     HttpStatus(StatusCode),
     #[error("the stream has ended with the gRPC status {0}")]
     GrpcStatus(u8),
-    #[error("an answer exceeds 64 KiB or 100 headers, or the changed head is too large")]
+    #[error(
+        "an answer exceeds 4 MiB, 64 KiB beside its body or 100 headers, or the changed head is too large"
+    )]
     TooLarge,
     #[error("{0}")]
     Invalid(&'static str),
@@ -97,8 +105,6 @@ impl Failure {
 #[derive(Default)]
 pub(super) struct Inbox {
     bytes: BytesMut,
-    has_asked_for_time: bool,
-    has_asked_for_mode: bool,
 }
 
 impl Inbox {
@@ -106,21 +112,28 @@ impl Inbox {
         self.bytes.extend_from_slice(data);
     }
 
-    /// `None` until a whole answer has arrived. The settings of the policy stay, as in Envoy by default, so requests to change them are skipped.
-    pub(super) fn take_answer(&mut self, kind: MessageKind) -> Result<Option<Answer>, Failure> {
+    /// `None` until a whole answer has arrived. The settings of the policy stay, as in Envoy by
+    /// default, so requests to change them only go to `ignored`.
+    pub(super) fn take_answer(
+        &mut self,
+        question: Question<'_>,
+        ignored: &mut IgnoredParts,
+    ) -> Result<Option<Answer>, Failure> {
         while let Some(message) = self.take_message()? {
-            let has_asked = if message.override_message_timeout.is_some() {
-                &mut self.has_asked_for_time
-            } else if message.mode_override.is_some() && !is_answer(&message) {
-                &mut self.has_asked_for_mode
-            } else {
-                (self.has_asked_for_time, self.has_asked_for_mode) = (false, false);
-                return parse_answer(message, kind).map(Some);
-            };
-            if std::mem::replace(has_asked, true) {
-                return Err(Failure::Invalid(
-                    "it has asked twice for more time or for another mode",
-                ));
+            if let Some(mode) = &message.mode_override {
+                ignored.add_mode(mode);
+            }
+            let metadata = message.dynamic_metadata.as_ref();
+            let has_metadata = metadata.is_some_and(|metadata| !metadata.fields.is_empty());
+            ignored.add_if(has_metadata, Ignored::Metadata);
+            ignored.add_if(
+                message.override_message_timeout.is_some(),
+                Ignored::MoreTime,
+            );
+            let is_only_wish = message.override_message_timeout.is_some()
+                || message.mode_override.is_some() && !is_answer(&message);
+            if !is_only_wish {
+                return parse_answer(message, question, ignored).map(Some);
             }
         }
         Ok(None)
@@ -163,6 +176,9 @@ impl Inbox {
         let Some(message) = rest.get(..length) else {
             return Ok(None);
         };
+        if length > FIELDS_BYTES_MAX && bytes_beside_bodies(message) > FIELDS_BYTES_MAX {
+            return Err(Failure::TooLarge);
+        }
         let message = ProcessingResponse::decode(message)
             .map_err(|_| Failure::Invalid("an answer is not a ProcessingResponse"))?;
         self.bytes.advance(PREFIX_BYTES + length);
@@ -178,7 +194,11 @@ fn is_answer(message: &ProcessingResponse) -> bool {
         || message.streamed_immediate_response.is_some()
 }
 
-fn parse_answer(message: ProcessingResponse, kind: MessageKind) -> Result<Answer, Failure> {
+fn parse_answer(
+    message: ProcessingResponse,
+    question: Question<'_>,
+    ignored: &mut IgnoredParts,
+) -> Result<Answer, Failure> {
     const CONTINUE: i32 = 0;
     const CONTINUE_AND_REPLACE: i32 = 1;
     if let Some(immediate) = message.immediate_response {
@@ -189,10 +209,10 @@ fn parse_answer(message: ProcessingResponse, kind: MessageKind) -> Result<Answer
             "it streams a response; use immediate_response",
         ));
     }
-    let of_kind = match kind {
-        MessageKind::RequestHead => message.request_headers,
-        MessageKind::RequestBody => message.request_body,
-        MessageKind::ResponseHead => message.response_headers,
+    let of_kind = match question {
+        Question::RequestHead { .. } => message.request_headers,
+        Question::RequestBody(_) => message.request_body,
+        Question::ResponseHead { .. } => message.response_headers,
     };
     let of_kind = of_kind.ok_or(Failure::Invalid(
         "an answer does not match the type of the message",
@@ -201,23 +221,39 @@ fn parse_answer(message: ProcessingResponse, kind: MessageKind) -> Result<Answer
         status,
         header_mutation,
         body_mutation,
+        clear_route_cache,
     } = of_kind.response.unwrap_or_default();
     let is_last = match status {
         CONTINUE => false,
         CONTINUE_AND_REPLACE => true,
         _ => return Err(Failure::Invalid("an answer has an unknown status")),
     };
-    let changes_body = body_mutation.is_some_and(|mutation| {
-        mutation.body.is_some() || mutation.clear_body || mutation.streamed_response.is_some()
-    });
+    let has_new_body = body_mutation.is_some_and(|mutation| changes_body(&mutation, question));
     // The processor may have removed something harmful, so the original must not pass as if it had been changed.
-    if changes_body && (is_last || kind == MessageKind::RequestBody) {
+    if has_new_body && (is_last || matches!(question, Question::RequestBody(_))) {
         return Err(Failure::Unsupported(
             "it changes the body; processors can change only headers",
         ));
     }
+    ignored.add_if(has_new_body, Ignored::BodyBesideHeaders);
     let mutation = Mutation::read(header_mutation.unwrap_or_default())?;
+    let could_reroute =
+        mutation.changes_headers() && !matches!(question, Question::ResponseHead { .. });
+    ignored.add_if(clear_route_cache && could_reroute, Ignored::NewRoute);
     Ok(Answer::Continue { mutation, is_last })
+}
+
+/// Many processors return the body also if they have not changed it.
+fn changes_body(mutation: &BodyMutation, question: Question<'_>) -> bool {
+    let old: Option<&[u8]> = match question {
+        Question::RequestBody(sent) => Some(sent),
+        Question::RequestHead { has_body } | Question::ResponseHead { has_body } => {
+            (!has_body).then_some(&[])
+        }
+    };
+    let cleared = mutation.clear_body.then_some(&[][..]);
+    let new = mutation.body.as_deref().or(cleared);
+    mutation.streamed_response.is_some() || new.is_some() && new != old
 }
 
 /// It never fails, because `onFailure: Allow` would then pass a request that the processor has refused.
@@ -242,7 +278,7 @@ fn parse_immediate(immediate: ImmediateResponse) -> Immediate {
         ..Mutation::default()
     };
     // One message cannot exceed the limits of a head.
-    let _ = mutation.apply(&mut headers, |_| false);
+    let _ = mutation.apply(&mut headers, |_| false, &mut IgnoredParts::default());
     if !body.is_empty() && !headers.contains_key(CONTENT_TYPE) {
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
     }
@@ -279,7 +315,7 @@ impl Mutation {
                 name if name.starts_with(':') => name,
                 _ => return true,
             };
-            pseudo_headers.push((name.to_owned(), header.bytes().to_vec()));
+            pseudo_headers.push((name.to_ascii_lowercase(), header.bytes().to_vec()));
             false
         });
         let changes = header_changes(&set_headers, Action::Replace);
@@ -304,18 +340,38 @@ impl Mutation {
         self,
         headers: &mut Headers,
         is_reserved: impl Fn(&str) -> bool,
+        ignored: &mut IgnoredParts,
     ) -> Result<(), Failure> {
         let can_change = |name: &str| is_changeable(name) && !is_reserved(name);
-        for name in self.removed.iter().filter(|name| can_change(name)) {
-            remove_with_aliases(headers, name);
+        // Processors set or remove the length along with a body, also with an unchanged one.
+        let mut note_protected = |name: &str, would_change: bool| {
+            let is_lost = would_change && name != CONTENT_LENGTH;
+            ignored.add_if(is_lost, Ignored::ProtectedHeader);
+        };
+        for name in &self.removed {
+            if can_change(name) {
+                remove_with_aliases(headers, name);
+            } else {
+                let mut present = headers.iter();
+                note_protected(name, present.any(|(other, _)| other.as_str() == name));
+            }
         }
         for change in self.changes {
             let name = change.name.as_str();
-            if can_change(name) && change.applies(headers.contains_key(&change.name)) {
+            if !change.applies(headers.contains_key(&change.name)) {
+                continue;
+            }
+            if can_change(name) {
                 if change.action != Action::Append {
                     remove_with_aliases(headers, name);
                 }
                 headers.append(change.name, change.value);
+            } else {
+                let old = headers.get(&change.name);
+                note_protected(
+                    name,
+                    old.is_none_or(|old| old.as_bytes() != change.value.as_bytes()),
+                );
             }
         }
         let bytes = headers
@@ -335,14 +391,15 @@ pub(crate) fn fuzz(bytes: &[u8]) {
     let run = |size: usize| {
         let (mut inbox, mut results) = (Inbox::default(), Vec::new());
         let kinds = [
-            MessageKind::RequestHead,
-            MessageKind::RequestBody,
-            MessageKind::ResponseHead,
+            Question::RequestHead { has_body: true },
+            Question::RequestBody(b"body"),
+            Question::ResponseHead { has_body: false },
         ];
+        let ignored = &mut IgnoredParts::default();
         let mut pieces = stream.chunks(size.max(1));
         while let Some(kind) = kinds.get(results.len()) {
             let mut headers = Headers::new();
-            match inbox.take_answer(*kind) {
+            match inbox.take_answer(*kind, ignored) {
                 Ok(None) => match pieces.next() {
                     Some(piece) => inbox.push(piece),
                     None => break,
@@ -353,7 +410,7 @@ pub(crate) fn fuzz(bytes: &[u8]) {
                 Ok(Some(Answer::Continue { mutation, .. })) => {
                     results.push(
                         mutation
-                            .apply(&mut headers, |_| false)
+                            .apply(&mut headers, |_| false, ignored)
                             .map(|()| headers.to_map()),
                     );
                 }
@@ -362,6 +419,7 @@ pub(crate) fn fuzz(bytes: &[u8]) {
         }
         results
     };
+    assert!(bytes_beside_bodies(stream) <= stream.len());
     let whole = run(stream.len());
     assert_eq!(whole, run(usize::from(*size)));
     let mut names = whole

@@ -17,6 +17,7 @@ use super::messages::{
     ProtocolConfiguration, Struct, Value,
 };
 use crate::request::envoy::{KeyValue, framed, prefix};
+use crate::request::log::X_REQUEST_ID;
 
 /// What the first message has beside the head.
 pub(crate) struct RequestContext<'a> {
@@ -28,6 +29,9 @@ pub(crate) struct RequestContext<'a> {
     pub(crate) gateway: &'a str,
     pub(crate) metadata: &'a [NameValue],
     pub(crate) body: Option<ProcessedBody>,
+    /// Replaces the client's `x-request-id`. Processors keep their state by it, so no client may
+    /// choose it.
+    pub(crate) request_id: Option<&'a str>,
 }
 
 pub(crate) fn request_head(
@@ -49,8 +53,12 @@ pub(crate) fn request_head(
     let own = [("tenant", context.tenant), ("gateway", context.gateway)];
     let settings = context.metadata.iter();
     let settings = settings.map(|pair| (pair.name.as_str(), pair.value.as_str()));
+    let mut head = head(pseudo_headers, headers, has_body);
+    if let Some((id, lines)) = context.request_id.zip(head.headers.as_mut()) {
+        replace_request_id(&mut lines.headers, id);
+    }
     let message = ProcessingRequest {
-        request_headers: Some(head(pseudo_headers, headers, has_body)),
+        request_headers: Some(head),
         response_headers: None,
         metadata_context: Some(Metadata {
             filter_metadata: vec![
@@ -68,6 +76,21 @@ pub(crate) fn request_head(
         }),
     };
     framed(&message).into()
+}
+
+/// The backend gets the client's value, so a firewall must still see it.
+fn replace_request_id(lines: &mut Vec<KeyValue>, id: &str) {
+    for line in lines
+        .iter_mut()
+        .filter(|line| line.key == X_REQUEST_ID.as_str())
+    {
+        "x-original-request-id".clone_into(&mut line.key);
+    }
+    lines.push(KeyValue {
+        key: X_REQUEST_ID.as_str().to_owned(),
+        value: String::new(),
+        raw_value: id.into(),
+    });
 }
 
 /// The two pieces of the message. It is encoded by hand, because a library would copy the body.
@@ -98,7 +121,7 @@ fn head(pseudo_headers: &[(&str, String)], headers: &Headers, has_body: bool) ->
     let first = first.map(|(name, value)| (*name, value.as_bytes()));
     let others = headers.iter().filter(|(name, _)| *name != HOST);
     let lines = first.chain(others.map(|(name, value)| (name.as_str(), value.as_bytes())));
-    let mut all = Vec::with_capacity(pseudo_headers.len() + headers.len());
+    let mut all = Vec::with_capacity(pseudo_headers.len() + headers.len() + 1);
     all.extend(lines.map(|(name, value)| KeyValue {
         key: name.to_owned(),
         value: String::new(),

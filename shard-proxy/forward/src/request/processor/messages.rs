@@ -1,6 +1,7 @@
 //! The fields of `envoy.service.ext_proc.v3` that we use. `cargo xtask suites processors` checks these numbers with Envoy's own library.
 
-use prost::Message;
+use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
+use prost::{Message, decode_length_delimiter};
 
 use crate::request::envoy::{HeaderValueOption, KeyValue, Status};
 
@@ -84,12 +85,35 @@ pub(super) struct ProcessingResponse {
     pub(super) request_body: Option<PhaseResponse>,
     #[prost(message, optional, tag = "7")]
     pub(super) immediate_response: Option<ImmediateResponse>,
+    #[prost(message, optional, tag = "8")]
+    pub(super) dynamic_metadata: Option<StructKeys>,
     #[prost(message, optional, tag = "9")]
-    pub(super) mode_override: Option<()>,
+    pub(super) mode_override: Option<ProcessingMode>,
     #[prost(message, optional, tag = "10")]
     pub(super) override_message_timeout: Option<()>,
     #[prost(message, optional, tag = "11")]
     pub(super) streamed_immediate_response: Option<()>,
+}
+
+/// A `google.protobuf.Struct` of which only the number of fields is read.
+#[derive(Message)]
+pub(super) struct StructKeys {
+    #[prost(message, repeated, tag = "1")]
+    pub(super) fields: Vec<()>,
+}
+
+#[derive(Message)]
+pub(super) struct ProcessingMode {
+    #[prost(int32, tag = "2")]
+    pub(super) response_header_mode: i32,
+    #[prost(int32, tag = "3")]
+    pub(super) request_body_mode: i32,
+    #[prost(int32, tag = "4")]
+    pub(super) response_body_mode: i32,
+    #[prost(int32, tag = "5")]
+    pub(super) request_trailer_mode: i32,
+    #[prost(int32, tag = "6")]
+    pub(super) response_trailer_mode: i32,
 }
 
 /// `HeadersResponse`, and `BodyResponse`.
@@ -107,6 +131,8 @@ pub(super) struct CommonResponse {
     pub(super) header_mutation: Option<HeaderMutation>,
     #[prost(message, optional, tag = "3")]
     pub(super) body_mutation: Option<BodyMutation>,
+    #[prost(bool, tag = "5")]
+    pub(super) clear_route_cache: bool,
 }
 
 #[derive(Message)]
@@ -137,4 +163,34 @@ pub(super) struct ImmediateResponse {
     pub(super) body: Vec<u8>,
     #[prost(message, optional, tag = "4")]
     pub(super) grpc_status: Option<Status>,
+}
+
+/// The bytes of an encoded `ProcessingResponse` that are not in a body. Decoding them can need fifty
+/// times their size, but a body needs only its own.
+pub(super) fn bytes_beside_bodies(message: &[u8]) -> usize {
+    const BODIES: [&[u32]; 4] = [&[1, 1, 3, 1], &[2, 1, 3, 1], &[3, 1, 3, 1], &[7, 3]];
+    let in_bodies = BODIES.iter().map(|tags| bytes_at(message, tags));
+    message.len() - in_bodies.sum::<usize>()
+}
+
+/// The size of the values at a path of nested fields. It stops at a malformed field.
+fn bytes_at(mut message: &[u8], tags: &[u32]) -> usize {
+    let Some((wanted, inner)) = tags.split_first() else {
+        return message.len();
+    };
+    let mut bytes = 0;
+    while !message.is_empty()
+        && let Ok((tag, wire_type)) = decode_key(&mut message)
+    {
+        if tag == *wanted && wire_type == WireType::LengthDelimited {
+            let length = decode_length_delimiter(&mut message).unwrap_or(usize::MAX);
+            let Some(value) = message.split_off(..length) else {
+                break;
+            };
+            bytes += bytes_at(value, inner);
+        } else if skip_field(wire_type, tag, &mut message, DecodeContext::default()).is_err() {
+            break;
+        }
+    }
+    bytes
 }

@@ -1,37 +1,79 @@
-//! The last failure of an issuer in each namespace, for `shardway status`.
+//! What has recently gone wrong with the services that policies call, for `shardway status`.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use api_snapshot::usage::{ISSUER_FAILURE_SECS, IssuerFailure};
+use api::Name;
+use api_snapshot::usage::ISSUER_FAILURE_SECS;
 use parking_lot::Mutex;
 
-/// Further namespaces displace the oldest failure. The log and the event `issuer_failed` still have it.
-const NAMESPACES_MAX: usize = 64;
-const TEXT_CHARS_MAX: usize = 400;
+/// A further note displaces the oldest one of the namespace with the most notes. The log and the
+/// events of policies still have it.
+const NOTES_MAX: usize = 64;
+const LIFETIME: Duration = Duration::from_secs(ISSUER_FAILURE_SECS);
 
-#[derive(Default)]
-pub(crate) struct IssuerFailures(Mutex<BTreeMap<String, (Instant, IssuerFailure)>>);
+/// The namespace of a note, and a hash of its subject in that namespace.
+pub(crate) type NoteKey = (Name, u64);
 
-impl IssuerFailures {
-    pub(crate) fn record(&self, mut failure: IssuerFailure, now: Instant) {
-        for text in [&mut failure.url, &mut failure.reason] {
-            *text = text.chars().take(TEXT_CHARS_MAX).collect();
+/// The last note for each key.
+pub(crate) struct Notes<T>(Mutex<BTreeMap<NoteKey, Note<T>>>);
+
+struct Note<T> {
+    value: T,
+    at: Instant,
+    is_logged: bool,
+}
+
+impl<T> Default for Notes<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<T: Clone> Notes<T> {
+    pub(crate) fn record(&self, key: NoteKey, value: T, at: Instant) {
+        let (mut all, is_logged) = (self.0.lock(), false);
+        all.insert(
+            key,
+            Note {
+                value,
+                at,
+                is_logged,
+            },
+        );
+        if all.len() <= NOTES_MAX {
+            return;
         }
-        let mut all = self.0.lock();
-        all.insert(failure.namespace.clone(), (now, failure));
-        if all.len() > NAMESPACES_MAX
-            && let Some((oldest, _)) = all.iter().min_by_key(|(_, (at, _))| *at)
-        {
-            let oldest = oldest.clone();
-            all.remove(&oldest);
+        let count = |namespace: &Name| {
+            let own = (namespace.clone(), 0)..=(namespace.clone(), u64::MAX);
+            all.range(own).count()
+        };
+        let displaced = all
+            .iter()
+            .max_by_key(|((namespace, _), note)| (count(namespace), Reverse(note.at)));
+        if let Some(key) = displaced.map(|(key, _)| key.clone()) {
+            all.remove(&key);
         }
     }
 
-    pub(crate) fn recent(&self, now: Instant) -> Vec<IssuerFailure> {
+    pub(crate) fn mark_logged(&self, key: &NoteKey) {
+        if let Some(note) = self.0.lock().get_mut(key) {
+            note.is_logged = true;
+        }
+    }
+
+    /// Whether a key has a logged note that has more than half of its lifetime left.
+    pub(crate) fn was_logged_recently(&self, key: &NoteKey, now: Instant) -> bool {
+        let all = self.0.lock();
+        let note = all.get(key);
+        note.is_some_and(|note| note.is_logged && now < note.at + LIFETIME / 2)
+    }
+
+    pub(crate) fn recent(&self, now: Instant) -> Vec<T> {
         let mut all = self.0.lock();
-        all.retain(|_, (at, _)| now < *at + Duration::from_secs(ISSUER_FAILURE_SECS));
-        all.values().map(|(_, failure)| failure.clone()).collect()
+        all.retain(|_, note| now < note.at + LIFETIME);
+        all.values().map(|note| note.value.clone()).collect()
     }
 }
 
@@ -40,26 +82,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_namespace_has_its_last_failure_for_a_while() {
-        let (failures, start) = (IssuerFailures::default(), Instant::now());
+    fn each_key_has_its_last_note_for_a_while_and_a_noisy_namespace_displaces_only_its_own() {
+        let (notes, start) = (Notes::default(), Instant::now());
         let after = |seconds| start + Duration::from_secs(seconds);
-        for number in 0..100 {
-            for reason in ["first", "second"] {
-                let failure = IssuerFailure {
-                    namespace: format!("n{number:02}"),
-                    url: "https://id.test".into(),
-                    reason: reason.into(),
-                    is_client_refused: false,
-                };
-                failures.record(failure, after(number));
+        notes.record(("calm".into(), 0), (0, "calm"), after(0));
+        for subject in 0..100 {
+            for text in ["first", "second"] {
+                notes.record(("noisy".into(), subject), (subject, text), after(subject));
             }
         }
-        let recent = failures.recent(after(100));
-        assert_eq!(recent.len(), NAMESPACES_MAX);
-        assert_eq!(
-            (&*recent[0].namespace, &*recent[0].reason),
-            ("n36", "second")
-        );
-        assert_eq!(failures.recent(after(98 + ISSUER_FAILURE_SECS)).len(), 1);
+        let recent = notes.recent(after(100));
+        assert_eq!(recent.len(), NOTES_MAX);
+        assert_eq!(recent[..2], [(0, "calm"), (37, "second")]);
+        let [old, new, unlogged] = [40, 41, 42].map(|subject| ("noisy".into(), subject));
+        notes.mark_logged(&old);
+        notes.mark_logged(&new);
+        let was_logged = |key| notes.was_logged_recently(&key, after(100));
+        assert_eq!([old, new, unlogged].map(was_logged), [false, true, false]);
+        assert_eq!(notes.recent(after(98) + LIFETIME).len(), 1);
     }
 }

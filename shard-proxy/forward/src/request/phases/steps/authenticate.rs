@@ -47,9 +47,7 @@ impl Passage<'_> {
         // A request with several keys has an empty one, which a Secret must not make valid.
         let key = step.find(&head).filter(|key| !key.is_empty());
         let Some(key) = key else {
-            return Err(self.refuse_key(
-                "the request has no API key where the policy expects one, or has several",
-            ));
+            return Err(self.refuse_key("the request has an empty API key, or several"));
         };
         let digest = blake3::keyed_hash(&step.id, &key);
         let identity = match connection.worker.identities.find(&digest) {
@@ -84,6 +82,31 @@ impl Passage<'_> {
         Cause::Unauthenticated.into()
     }
 
+    /// The reason of an earlier alternative stays, because the client has tried to pass that one.
+    #[cold]
+    pub(super) fn note_missing_credentials(&mut self) {
+        let reason = "the request has no credentials in the place where the policy expects them";
+        self.record.error.get_or_insert_with(|| reason.into());
+    }
+
+    /// The client does not learn whether the user exists.
+    #[cold]
+    fn refuse_password(&mut self, step: &Password, reason: &str) -> Stop {
+        self.record.error = Some(reason.into());
+        let challenge = step.challenge.clone();
+        Stop::with_header(Cause::Unauthenticated, WWW_AUTHENTICATE, challenge)
+    }
+
+    /// Source: RFC 6750 section 3.
+    #[cold]
+    fn refuse_token(&mut self, reason: &'static str) -> Stop {
+        self.record.error = Some(reason.into());
+        let challenge = format!("Bearer error=\"invalid_token\", error_description=\"{reason}\"");
+        let challenge =
+            HeaderValue::try_from(challenge).unwrap_or(HeaderValue::from_static("Bearer"));
+        Stop::with_header(Cause::Unauthenticated, WWW_AUTHENTICATE, challenge)
+    }
+
     pub(super) fn known_password(&mut self, step: &Password) -> Option<Arc<Identity>> {
         let digest = blake3::keyed_hash(&step.id, Password::find(&self.head())?);
         self.connection.worker.identities.find(&digest)
@@ -95,13 +118,6 @@ impl Passage<'_> {
         namespace: &str,
     ) -> Result<Arc<Identity>, Stop> {
         let connection = self.connection;
-        let refuse = || {
-            Stop::with_header(
-                Cause::Unauthenticated,
-                WWW_AUTHENTICATE,
-                step.challenge.clone(),
-            )
-        };
         let data = connection
             .worker
             .policies
@@ -111,11 +127,10 @@ impl Passage<'_> {
             return Err(Cause::PolicyFailed.into());
         };
         let encoded = Password::find(&self.head()).unwrap_or_default().to_vec();
-        let decoded = BASE64.decode(&encoded).map_err(|_| refuse())?;
-        let colon = decoded
-            .iter()
-            .position(|byte| *byte == b':')
-            .ok_or_else(refuse)?;
+        let decoded = BASE64.decode(&encoded).unwrap_or_default();
+        let Some(colon) = decoded.iter().position(|byte| *byte == b':') else {
+            return Err(self.refuse_password(step, "the Authorization header is malformed"));
+        };
         let (name, password) = (&decoded[..colon], &decoded[colon + 1..]);
         let found = users.binary_search_by(|(user, _)| user.as_bytes().cmp(name));
         // An unknown user costs a check too, so that the time does not reveal the names.
@@ -131,7 +146,12 @@ impl Passage<'_> {
             .check(tenant, password, hash)
             .await;
         if !is_right.ok_or(Cause::PasswordsBusy)? || found.is_err() {
-            return Err(refuse());
+            let reason = if found.is_ok() {
+                "the Secret has another password for this user"
+            } else {
+                "the Secret does not have this user"
+            };
+            return Err(self.refuse_password(step, reason));
         }
         let verified = of_user(&data, Identity::of_user(user, step.user_header.as_ref()));
         let digest = blake3::keyed_hash(&step.id, &encoded);
@@ -151,13 +171,13 @@ impl Passage<'_> {
         let connection = self.connection;
         let token = step.find(&self.head()).unwrap_or_default().into_owned();
         let unverified = unverified_claims(&token)
-            .ok_or_else(|| invalid_token("the token is malformed, or has no iss"))?;
+            .ok_or_else(|| self.refuse_token("the token is malformed, or has no iss"))?;
         let mut providers = step.spec.providers.iter().zip(&step.providers);
         let found = providers.find(|(provider, _)| {
             names_issuer(&unverified, &provider.issuer, provider.tenants.as_deref())
         });
         let (provider, (backend, headers)) =
-            found.ok_or_else(|| invalid_token("the issuer is unknown"))?;
+            found.ok_or_else(|| self.refuse_token("the issuer is unknown"))?;
         let expected = Expected {
             issuer: &provider.issuer,
             tenants: provider.tenants.as_deref(),
@@ -192,7 +212,7 @@ impl Passage<'_> {
                 verify_remotely(&issuer, &url, &token, &expected).await?
             }
         };
-        let (claims, until, keys) = verified.map_err(|error| invalid_token(reason(error)))?;
+        let (claims, until, keys) = verified.map_err(|error| self.refuse_token(reason(error)))?;
         let verified = Verified {
             value: Arc::new(Identity::of_claims(claims, headers)),
             by: Some(Arc::downgrade(&keys) as _),
@@ -290,11 +310,4 @@ fn of_user(data: &Arc<Data>, identity: Identity) -> Verified<Identity> {
         until: u64::MAX,
         bytes: 0,
     }
-}
-
-/// Source: RFC 6750 section 3.
-fn invalid_token(reason: &'static str) -> Stop {
-    let challenge = format!("Bearer error=\"invalid_token\", error_description=\"{reason}\"");
-    let challenge = HeaderValue::try_from(challenge).unwrap_or(HeaderValue::from_static("Bearer"));
-    Stop::with_header(Cause::Unauthenticated, WWW_AUTHENTICATE, challenge)
 }

@@ -130,6 +130,7 @@ impl Issuer {
             backend: &backend,
             namespace: &self.namespace,
             timeout: TIMEOUT,
+            may_queue: true,
             hash: &|_| None,
         };
         let response = call
@@ -151,14 +152,15 @@ impl Issuer {
 
     /// As [`Issuer::report`], for a response that can be about the credentials of the client.
     pub(super) fn report_refusal(&self, url: &str, reason: &str, is_client_refused: bool) {
+        const TEXT_CHARS_MAX: usize = 400;
         let failure = api_snapshot::usage::IssuerFailure {
             namespace: self.namespace.clone(),
-            url: url.to_owned(),
-            reason: reason.to_owned(),
+            url: url.chars().take(TEXT_CHARS_MAX).collect(),
+            reason: reason.chars().take(TEXT_CHARS_MAX).collect(),
             is_client_refused,
         };
         let failures = &self.worker.policies.issuer_failures;
-        failures.record(failure, Instant::now());
+        failures.record((self.namespace.as_str().into(), 0), failure, Instant::now());
         self.log(url, reason);
     }
 

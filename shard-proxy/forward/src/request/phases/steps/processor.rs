@@ -1,27 +1,27 @@
 //! Sends a request to the processor of a step.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Arc, LazyLock};
 
 use api::path::has_hidden_dots;
 use api_snapshot::config::ProcessedBody;
 use bytes::Bytes;
 use http::header::HOST;
-use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::step::Processor;
+use tokio::sync::oneshot;
 
 use super::{Chain, Passage, Stop};
 use crate::base::cause::Cause;
-use crate::headers::{CDN_LOOP, is_alias, join_cookies};
+use crate::headers::{is_alias, join_cookies};
 use crate::protocol::http1::Length;
-use crate::protocol::request_body::{Outbox, RequestBody};
-use crate::request::envoy::call_head;
-use crate::request::phases::call::{CALL_BYTES, Call};
-use crate::request::phases::process::{Decision, apply_outcome, take_place};
-use crate::request::phases::send::hash;
+use crate::protocol::request_body::Buffer;
+use crate::request::phases::call::CALL_BYTES;
+use crate::request::phases::process::{
+    Decision, Observation, PreparedCall, Reporter, apply_outcome, await_response, take_place,
+};
 use crate::request::processor::{
-    Answer, AwaitingResponse, Failure, METHOD, MessageKind, Mutation, RequestContext, Stream,
-    request_body, request_head,
+    Answer, Failure, Ignored, IgnoredParts, Mutation, ParkedCall, Question, RequestContext, Stream,
+    Waiter, request_body, request_head,
 };
 use crate::upstream::BackendHandle;
 
@@ -38,29 +38,68 @@ impl Passage<'_> {
         processor: &Arc<Processor<BackendHandle>>,
         chain: Chain<'_>,
     ) -> Result<(), Stop> {
-        let is_enforced = processor.spec.is_enforced();
-        if is_enforced {
-            self.body.drop_trailers();
-            // The processor would allow `/public/..%2Fadmin`, and the backend could serve `/admin`.
-            if has_hidden_dots(self.head().path()) {
-                return Err(Cause::AmbiguousPath.into());
-            }
+        self.body.drop_trailers();
+        // The processor would allow `/public/..%2Fadmin`, and the backend could serve `/admin`.
+        if has_hidden_dots(self.head().path()) {
+            return Err(Cause::AmbiguousPath.into());
         }
-        let outcome = match self
-            .buffer_for_processor(
-                processor.body(chain.route(), self.record.is_grpc),
-                chain.namespace,
-            )
-            .await
-        {
-            Ok(body) => self.exchange_messages(processor, chain, body).await,
-            Err(cause @ Cause::BuffersFull) if !is_enforced => Err(Failure::Call(cause)),
-            Err(cause) => return Err(cause.into()),
-        };
+        let wanted = processor.body(chain.route(), self.record.is_grpc);
+        let body = self.buffer_for_processor(wanted, chain.namespace).await?;
+        let lacks_body = body.is_none() && self.has_body();
+        let mut ignored = IgnoredParts::default();
+        let outcome = self
+            .exchange_messages(processor, chain, body, &mut ignored)
+            .await;
+        Reporter::of(self.connection, processor).report_ignored(&ignored, lacks_body);
         match apply_outcome(self.record, processor, outcome) {
             Some((response, cause)) => Err(Stop::Answered(Box::new(response), Some(cause))),
             None => Ok(()),
         }
+    }
+
+    /// Sends a copy of the request to a processor that only observes. The request does not wait.
+    #[inline(never)]
+    pub(super) fn observe(&mut self, processor: &Arc<Processor<BackendHandle>>, chain: Chain<'_>) {
+        match self.copy_for(processor, chain) {
+            Ok(observation) => observation.start(self.connection),
+            Err(failure) => Reporter::of(self.connection, processor).report_failure(failure, true),
+        }
+    }
+
+    fn copy_for(
+        &mut self,
+        processor: &Arc<Processor<BackendHandle>>,
+        chain: Chain<'_>,
+    ) -> Result<Observation, Failure> {
+        let (connection, has_body) = (self.connection, self.has_body());
+        let memory = || connection.part_of(&connection.worker.observer_bytes, chain.namespace);
+        let pseudo_headers = self.pseudo_headers();
+        let message = self.head_message(processor, chain, &pseudo_headers, has_body);
+        let call = PreparedCall::new(processor, connection, self.parts, message, memory())?;
+        let wanted = processor.body(chain.route(), self.record.is_grpc);
+        let body = wanted.filter(|_| has_body).map(|wanted| {
+            let prefix = Buffer::new(memory(), wanted.bytes_max() as usize);
+            self.body.copy_prefix(prefix, memory())
+        });
+        let body = body.transpose().map_err(Failure::Call)?;
+        let response = processor.spec.gets_response_headers.then(|| {
+            let (sender, receiver) = oneshot::channel();
+            await_response(self.record, Waiter::Observer(sender));
+            receiver
+        });
+        Ok(Observation {
+            processor: Arc::clone(processor),
+            route: chain.rule.map(|rule| Arc::clone(&rule.route)),
+            namespace: chain.namespace.to_owned(),
+            call,
+            has_body,
+            body,
+            response,
+        })
+    }
+
+    fn has_body(&self) -> bool {
+        self.body.length() != Length::Known(0)
     }
 
     async fn buffer_for_processor(
@@ -86,27 +125,21 @@ impl Passage<'_> {
         processor: &Arc<Processor<BackendHandle>>,
         chain: Chain<'_>,
         body: Option<BodyToSend>,
+        ignored: &mut IgnoredParts,
     ) -> Result<Decision, Failure> {
         let (spec, connection) = (&processor.spec, self.connection);
-        let backend = processor.backend.as_ref();
-        let backend = backend.ok_or(Failure::Call(Cause::InvalidBackend))?;
         let _place = take_place(connection, processor)?;
         let has_body = match &body {
             Some(body) => !body.bytes.is_empty(),
-            None => self.body.length() != Length::Known(0),
+            None => self.has_body(),
         };
         let pseudo_headers = self.pseudo_headers();
-        let context = RequestContext {
-            client: self.client,
-            protocol: connection.protocol_name(self.parts),
-            route: chain.route(),
-            tenant: &connection.queue.tenant.label,
-            gateway: &connection.gateway.label,
-            metadata: &spec.metadata,
-            body: processor.body(chain.route(), self.record.is_grpc),
-        };
-        let head = request_head(&pseudo_headers, &self.parts.headers, has_body, &context);
-        let (mut stream, mut answer) = self.open(processor, backend, chain.namespace, head).await?;
+        let message = self.head_message(processor, chain, &pseudo_headers, has_body);
+        let memory = connection.part_of(&connection.worker.authorizer_bytes, chain.namespace);
+        let (mut stream, mut answer) =
+            PreparedCall::new(processor, connection, self.parts, message, memory)?
+                .open(&connection.worker, chain.namespace, has_body, ignored)
+                .await?;
         let mut body = body.filter(|_| has_body);
         // It runs for the answer to the head, and once more if the body is sent.
         let wants_response = loop {
@@ -117,23 +150,69 @@ impl Passage<'_> {
                     return Ok(Decision::Respond(reply));
                 }
             };
-            if spec.is_enforced() {
-                check_unchanged(&mutation.pseudo_headers, &pseudo_headers)?;
-                self.change_headers(mutation, processor, chain)?;
-            }
+            check_target(&mutation.pseudo_headers, &pseudo_headers, is_last, ignored)?;
+            self.change_headers(mutation, processor, chain, ignored)?;
             let Some(BodyToSend { bytes, is_whole }) = body.take().filter(|_| !is_last) else {
                 break spec.gets_response_headers && !is_last;
             };
-            let message = request_body(bytes, is_whole);
+            let message = request_body(bytes.clone(), is_whole);
             answer = stream
-                .ask(MessageKind::RequestBody, message, spec.timeout_ms)
+                .ask(
+                    Question::RequestBody(&bytes),
+                    message,
+                    spec.timeout_ms,
+                    ignored,
+                )
                 .await?;
         };
-        match wants_response {
-            true => self.park_until_response(stream, processor, chain)?,
-            false => stream.close(),
+        if wants_response {
+            self.park_until_response(stream, processor, chain)?;
+        } else {
+            stream.close();
         }
         Ok(Decision::Continue)
+    }
+
+    fn head_message(
+        &mut self,
+        processor: &Processor<BackendHandle>,
+        chain: Chain<'_>,
+        pseudo_headers: &[(&str, String)],
+        has_body: bool,
+    ) -> Bytes {
+        let (connection, request_id) = (self.connection, self.request_id());
+        let context = RequestContext {
+            client: self.client,
+            protocol: connection.protocol_name(self.parts),
+            route: chain.route(),
+            tenant: &connection.queue.tenant.label,
+            gateway: &connection.gateway.label,
+            metadata: &processor.spec.metadata,
+            body: processor.body(chain.route(), self.record.is_grpc),
+            request_id: request_id.as_deref(),
+        };
+        request_head(pseudo_headers, &self.parts.headers, has_body, &context)
+    }
+
+    /// The ID for all processors of the request. `None` if a ClientPolicy has replaced the client's.
+    fn request_id(&mut self) -> Option<String> {
+        static SECRET: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+        let port = self.connection.listener_port;
+        let listener = self.table.listener_extensions(port, self.host);
+        if let Some(policy) = listener.map(|listener| &listener.client_policy)
+            && policy.headers.request_id
+            && !policy.nginx.is_some_and(|nginx| nginx.keeps_request_id)
+        {
+            return None;
+        }
+        // Derived and not stored, so that other requests do not pay for a field.
+        let unique = (self.record.started, std::ptr::from_ref(self.record).addr());
+        let [high, low] = [0_u8, 1].map(|half| SECRET.hash_one((unique, half)));
+        let id = format!("{high:016x}{low:016x}");
+        if let Some(line) = &mut self.record.line {
+            line.request_id.get_or_insert_with(|| id.clone());
+        }
+        Some(id)
     }
 
     fn change_headers(
@@ -141,6 +220,7 @@ impl Passage<'_> {
         mutation: Mutation,
         processor: &Arc<Processor<BackendHandle>>,
         chain: Chain<'_>,
+        ignored: &mut IgnoredParts,
     ) -> Result<(), Failure> {
         if !mutation.changes_headers() {
             return Ok(());
@@ -152,7 +232,7 @@ impl Passage<'_> {
                 .flatten()
                 .any(|other| is_alias(other.as_str(), name))
         };
-        mutation.apply(&mut self.parts.headers, is_reserved)?;
+        mutation.apply(&mut self.parts.headers, is_reserved, ignored)?;
         join_cookies(&mut self.parts.headers);
         Ok(())
     }
@@ -165,19 +245,17 @@ impl Passage<'_> {
         chain: Chain<'_>,
     ) -> Result<(), Failure> {
         let connection = self.connection;
-        let mut parked = connection.part_of(&connection.worker.buffered_bytes, chain.namespace);
-        if !parked.grow(CALL_BYTES + stream.release_memory()) {
+        let mut memory = connection.part_of(&connection.worker.buffered_bytes, chain.namespace);
+        if !memory.grow(CALL_BYTES + stream.release_memory()) {
             return Err(Failure::Call(Cause::BuffersFull));
         }
-        // Requests without hooks skip all work on their response.
-        self.record.hooks.get_or_insert_default();
-        self.record.processors = Some(Box::new(AwaitingResponse {
+        let call = ParkedCall {
             processor: Arc::clone(processor),
             stream,
-            parked,
+            memory,
             deadline: chain.deadline(self.record.started),
-            next: self.record.processors.take(),
-        }));
+        };
+        await_response(self.record, Waiter::Enforced(Box::new(call)));
         Ok(())
     }
 
@@ -205,63 +283,26 @@ impl Passage<'_> {
             ),
         ]
     }
-
-    /// Begins the call with the message for the head, and waits for the answer.
-    async fn open(
-        &self,
-        processor: &Processor<BackendHandle>,
-        backend: &BackendHandle,
-        namespace: &str,
-        head: Bytes,
-    ) -> Result<(Stream, Answer), Failure> {
-        let (spec, connection) = (&processor.spec, self.connection);
-        let mut memory = connection.part_of(&connection.worker.authorizer_bytes, namespace);
-        if !memory.grow(CALL_BYTES + head.len()) {
-            return Err(Failure::Call(Cause::BuffersFull));
-        }
-        let request = call_head(METHOD, &spec.target, backend.key()).body(());
-        let request = request.map_err(|_| Failure::Call(Cause::InvalidBackend))?;
-        let mut parts = Parts::from(request.into_parts().0);
-        // A processor can be behind a Gateway.
-        for entry in self.parts.headers.get_all(&CDN_LOOP) {
-            parts.headers.append(&CDN_LOOP, entry);
-        }
-        let call = Call {
-            worker: &connection.worker,
-            backend,
-            namespace,
-            timeout: Duration::from_millis(spec.timeout_ms.into()),
-            hash: &|key| hash(key, connection, self.parts),
-        };
-        // Each attempt needs a new outbox. The stream keeps the last one.
-        let outbox = std::cell::RefCell::new(Outbox::default());
-        let body = || {
-            let new = Outbox::default();
-            new.push(head.clone());
-            outbox.replace(new.clone());
-            RequestBody::Streamed(new)
-        };
-        let first_answer = async |response| {
-            let mut stream = Stream::new(outbox.take(), response, memory)?;
-            let answer = stream.next_answer(MessageKind::RequestHead).await?;
-            Ok((stream, answer))
-        };
-        call.exchange(parts, body, first_answer)
-            .await
-            .map_err(Failure::Call)?
-    }
 }
 
-/// The rule and its policies were chosen for the old values. Many processors return these values unchanged.
-fn check_unchanged(new: &[(String, Vec<u8>)], old: &[(&str, String)]) -> Result<(), Failure> {
-    let is_unchanged = |(name, value): &(String, Vec<u8>)| {
+/// The rule and its policies were chosen for the old values, and many processors return them unchanged.
+/// Envoy applies a new path, and a new method if the answer `replaces` the request. The old value must
+/// not pass then, because the processor may have removed something harmful.
+fn check_target(
+    new: &[(String, Vec<u8>)],
+    old: &[(&str, String)],
+    replaces: bool,
+    ignored: &mut IgnoredParts,
+) -> Result<(), Failure> {
+    for (name, value) in new {
         let mut old = old.iter();
-        old.any(|(other, old)| other == name && old.as_bytes() == value)
-    };
-    match new.iter().all(is_unchanged) {
-        true => Ok(()),
-        false => Err(Failure::Unsupported(
-            "it changes the scheme, the host, the path or the method; use the filter URLRewrite",
-        )),
+        let is_changed = !old.any(|(other, old)| other == name && old.as_bytes() == value);
+        if is_changed && (name == ":path" || name == ":method" && replaces) {
+            return Err(Failure::Unsupported(
+                "it changes the path or the method; use the filter URLRewrite",
+            ));
+        }
+        ignored.add_if(is_changed, Ignored::Target);
     }
+    Ok(())
 }
