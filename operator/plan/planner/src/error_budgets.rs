@@ -5,14 +5,14 @@ use std::sync::Arc;
 use api::condition::{Reason, types};
 use api::{GatewayKey, TenantId, Timestamp};
 use api_snapshot::slo::{DEFAULT_LATENCY_MS, RequestCounts, Sli};
-use api_snapshot::{Fact, FactKey, RoutingSnapshot, decode};
+use api_snapshot::{Fact, FactKey, GatewayEntryKey, RoutingSnapshot, decode};
 use operator_scaling::ShardReports;
 use operator_slo::{
-    DAY_SECONDS, ErrorBudget, Ledger, Objectives, RecentRequests, RecentResponses, Report, Subject,
-    WINDOW_DAYS,
+    DAY_SECONDS, Edited, ErrorBudget, Ledger, Objectives, RecentRequests, RecentResponses, Report,
+    Subject, WINDOW_DAYS,
 };
-use operator_translate::TenantSettings;
 use operator_translate::status::{Condition, gateway_object};
+use operator_translate::{GatewayChange, TenantSettings};
 
 use crate::plan::Change;
 use crate::planner::Planner;
@@ -36,6 +36,16 @@ impl Planner {
                 }
             }
         }
+    }
+
+    /// Remembers the edits that can take requests from a route.
+    pub(crate) fn note_edits(&mut self, gateway: &GatewayKey, change: &GatewayChange) {
+        let edits = change.ops.iter().filter_map(|(key, _)| match key {
+            GatewayEntryKey::Listener(_) => Some(Edited::Listener),
+            GatewayEntryKey::Rule(route, _) => Some(Edited::Route(route.listed().into_owned())),
+            _ => None,
+        });
+        self.tenancy.recent_requests.note_edits(gateway, edits);
     }
 
     /// The rates of Gateways and routes.

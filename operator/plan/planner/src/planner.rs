@@ -276,6 +276,7 @@ impl Planner {
         }
         for (gateway, change) in &changes.gateways {
             self.shard_zones.mark_change(committed, gateway, change);
+            self.note_edits(gateway, change);
         }
         for (key, backend) in &changes.backends {
             let fact = self.shard_zones.fact(committed, key, backend.as_ref());

@@ -24,7 +24,7 @@ pub mod usage;
 
 pub use budget::{ErrorBudget, Objectives, Report};
 pub use ledger::Ledger;
-pub use recent::{PerSecond, RecentRequests};
+pub use recent::{Edited, PerSecond, RecentRequests, Stop};
 pub use responses::{KeptSample, RecentResponses, Subject, Window, is_redirect};
 
 /// Days in the window of an error budget, including the current one (UTC).

@@ -1,6 +1,7 @@
 //! The rates of Gateways and routes in the last minutes. They are displayed, and never committed.
 
 mod namespaces;
+mod stops;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::iter::Sum;
@@ -9,6 +10,8 @@ use api::{GatewayKey, RouteKey, ShardId, Timestamp};
 use api_snapshot::slo::{RequestBatch, RequestCounts};
 
 use self::namespaces::Namespaces;
+use self::stops::Stops;
+pub use self::stops::{Edited, Stop};
 
 /// The length of a period, seconds.
 const PERIOD: i64 = 10;
@@ -43,12 +46,17 @@ pub struct RecentRequests {
     gateways: BTreeMap<GatewayKey, Series>,
     routes: BTreeMap<RouteKey, Vec<(GatewayKey, Series)>>,
     namespaces: Namespaces,
+    stops: Stops,
     omitted: u64,
 }
 
-/// The numbers of periods with requests, ascending, each with its total, failed and slow requests.
 #[derive(Debug, Default)]
-struct Series(VecDeque<(u32, [f32; 3])>);
+struct Series {
+    /// The numbers of periods with requests, ascending, each with its total, failed and slow requests.
+    periods: VecDeque<(u32, [f32; 3])>,
+    /// The arrival of its last batch.
+    reported_at: i64,
+}
 
 impl RecentRequests {
     /// Sets the time, and forgets old requests. Call it each second. Cost: O(series) once in each period.
@@ -57,9 +65,10 @@ impl RecentRequests {
         if now.0 < before {
             // The clock was set back, so the order of the periods no longer holds.
             (self.gateways, self.routes, self.last_batches) = Default::default();
-            self.namespaces = Namespaces::default();
+            (self.namespaces, self.stops) = Default::default();
         }
         self.observed = Some((if now.0 < before { now.0 } else { since }, now.0));
+        self.find_stops(now.0);
         if period(now.0) == period(before) {
             return;
         }
@@ -70,6 +79,7 @@ impl RecentRequests {
             all.retain_mut(|(_, series)| series.keep_from(first));
             !all.is_empty()
         });
+        self.stops.retain(|route| self.routes.contains_key(route));
     }
 
     /// Counts a batch, unless it repeats the previous one of this shard. Returns whether it was counted.
@@ -101,6 +111,7 @@ impl RecentRequests {
                 self.omitted += 1;
                 continue;
             }
+            self.stops.end(route);
             let all = self.routes.entry(route.clone()).or_default();
             let at = all.iter().position(|(own, _)| own == gateway);
             let at = at.unwrap_or_else(|| {
@@ -152,7 +163,7 @@ impl RecentRequests {
         let first = period(now - WINDOW);
         // On average, the requests of half an interval have not been reported yet.
         let seconds = now - BATCH_EVERY / 2 - since.max(i64::from(first) * PERIOD);
-        let periods = series.flat_map(|series| &series.0);
+        let periods = series.flat_map(|series| &series.periods);
         let recent = periods.filter(|(number, _)| *number >= first);
         recent
             .map(|(_, counts)| PerSecond::of(*counts, seconds.max(BATCH_EVERY)))
@@ -164,7 +175,7 @@ impl RecentRequests {
         let end = period(now - BATCH_EVERY);
         let first = period(since + PERIOD - 1).max(end.saturating_sub(PERIODS as u32));
         let sample = |number: u32| {
-            let periods = series.iter().flat_map(|series| &series.0);
+            let periods = series.iter().flat_map(|series| &series.periods);
             let own = periods.filter(|(own, _)| *own == number);
             let rates = own.map(|(_, counts)| PerSecond::of(*counts, PERIOD));
             (Timestamp(i64::from(number) * PERIOD), rates.sum())
@@ -177,6 +188,7 @@ impl Series {
     /// Spreads the requests over their seconds. Otherwise a period would have one batch or three, and a steady rate would look like a saw.
     fn add(&mut self, seconds: &std::ops::Range<i64>, counts: RequestCounts) {
         let length = (seconds.end - seconds.start) as f32;
+        self.reported_at = seconds.end;
         for number in seconds.clone().map(period) {
             self.add_part(number, counts, length);
         }
@@ -184,20 +196,20 @@ impl Series {
 
     /// Adds one of `parts` equal parts of the requests to a period.
     fn add_part(&mut self, number: u32, counts: RequestCounts, parts: f32) {
-        let at = self.0.partition_point(|(own, _)| *own < number);
-        if self.0.get(at).is_none_or(|(own, _)| *own != number) {
-            self.0.insert(at, (number, [0.0; 3]));
+        let at = self.periods.partition_point(|(own, _)| *own < number);
+        if self.periods.get(at).is_none_or(|(own, _)| *own != number) {
+            self.periods.insert(at, (number, [0.0; 3]));
         }
         let counts = [counts.total, counts.failed, counts.slow];
-        for (sum, count) in self.0[at].1.iter_mut().zip(counts) {
+        for (sum, count) in self.periods[at].1.iter_mut().zip(counts) {
             *sum += count as f32 / parts;
         }
     }
 
     /// Returns whether a period is left.
     fn keep_from(&mut self, first: u32) -> bool {
-        self.0.retain(|(number, _)| *number >= first);
-        !self.0.is_empty()
+        self.periods.retain(|(number, _)| *number >= first);
+        !self.periods.is_empty()
     }
 }
 

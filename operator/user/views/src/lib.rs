@@ -46,6 +46,7 @@ mod rollouts;
 mod routes;
 mod scanners;
 mod search;
+mod stops;
 mod tenants;
 mod traffic;
 

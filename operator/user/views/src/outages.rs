@@ -16,7 +16,7 @@ use crate::causes::{cut_off_cause, is_cut_off};
 use crate::findings::{self, Found};
 use crate::frequent::SLOW_RATIO_MIN;
 use crate::inspector::{Busy, Inspector, Objects};
-use crate::{attachments, references, refused_certificates};
+use crate::{attachments, references, refused_certificates, stops};
 
 /// For the routes that a list examines for the problems of their parents, by namespace. A list of
 /// failing routes lacks further ones, although their own rows and pages show the problem.
@@ -166,6 +166,15 @@ impl Affected {
         affected
             .objects
             .extend(refused.map(|route| route.object().source()));
+        let stopped = objects.planner.recent_requests().stopped_routes();
+        let stopped = stopped.filter(|route| {
+            scope.contains(&route.namespace)
+                && index.has_listed_route(route)
+                && stops::finding(objects, route).is_some()
+        });
+        affected
+            .objects
+            .extend(stopped.map(|route| route.object().source()));
         let statuses = objects.statuses.failing();
         for (key, _) in statuses.filter(|(_, defects)| defects.iter().any(is_cut_off)) {
             if let Some(gateway) = parent(key).and_then(|parent| index.gateway_of(&parent)) {
@@ -245,7 +254,12 @@ fn own_findings(objects: &Objects<'_>, scope: &Scope, key: &ObjectKey) -> Vec<Fi
     let of_certificate =
         parts.find_map(|part| refused_certificates::of_idle_route(objects, scope, part));
     let found = found.map(|found| found.finding);
-    of_certificate.into_iter().chain(found).collect()
+    let stop = listed_route(key).and_then(|route| stops::finding(objects, &route));
+    of_certificate
+        .into_iter()
+        .chain(found)
+        .chain(stop)
+        .collect()
 }
 
 /// The findings that a route or an Ingress has because of its parents, each cause once.

@@ -57,7 +57,7 @@ impl RecentRequests {
         let numbers = first_of_day(now).max(day_period(since))..=day_period(now);
         let mut sums: BTreeMap<u32, [f32; 3]> = numbers.map(|number| (number, [0.0; 3])).collect();
         let selected = select(&self.namespaces.days, names);
-        for (number, counts) in selected.into_iter().flat_map(|series| &series.0) {
+        for (number, counts) in selected.into_iter().flat_map(|series| &series.periods) {
             for (sum, count) in sums.get_mut(number).into_iter().flatten().zip(counts) {
                 *sum += count;
             }

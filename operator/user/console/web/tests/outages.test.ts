@@ -143,6 +143,7 @@ const up = await startUp({
     shared.service('app', '127.0.0.1:9'),
     ...['one', 'two', 'three'].map((name) => shared.route(name)),
   ),
+  'moving.yaml': documents(...plain('unplugged'), ...plain('overtaken')),
   'typo.yaml': documents(...plain('typo', { hostnames: ['shpo.test'] })),
 });
 
@@ -219,6 +220,8 @@ after(
     await distrust('unchained'),
     await distrust('modern', '-tls1_2'),
     ...(await Promise.all(['cookies', 'only-h2', 'only-tls', 'stripped'].map((name) => get(name)))),
+    await get('unplugged'),
+    await get('overtaken'),
     await get('typo'),
     await get('tcp'),
     ...(await Promise.all(['one', 'two', 'three'].map((name) => get('shared', `${name}.test`)))),
@@ -426,6 +429,36 @@ test('an incident names the change before it, ends with its correction, and stay
 
   await up.write('typo.yaml', documents(...plain('typo')));
   await until('the end of the problem', async () => (await health('Gateway/typo/web')).state === 'live');
+});
+
+test('a route whose clients no longer reach it has a problem, although no shard counts an error', async () => {
+  const [unplugged, overtaken] = [site('unplugged'), site('overtaken')];
+  const closer = {
+    hostnames: ['shop.test'],
+    rules: [{ matches: [{ path: { type: 'Exact', value: '/' } }], backendRefs: [{ name: 'app', port: 80 }] }],
+  };
+  const moved = [unplugged.gateway([{ name: 'http', port: 8081, protocol: 'HTTP' }]), unplugged.route('shop'), unplugged.service()];
+  const namespaces = ['unplugged', 'overtaken'];
+  const isSteady = async (namespace: string) => {
+    const { history } = await up.get<RouteDetail>(`/routes/HTTPRoute/${namespace}/shop`);
+    return history.length >= 3 && history.slice(-3).every(({ rates }) => rates.requests > 0.5);
+  };
+  const causes = async (namespace: string) => (await health(`HTTPRoute/${namespace}/shop`)).findings.map(({ cause }) => cause).join();
+  // A busy machine can delay the reports so much that the end of the requests seems unrelated.
+  for (let attempt = 1; ; attempt++) {
+    for (const namespace of namespaces) await until(`steady requests in ${namespace}`, () => isSteady(namespace));
+    await up.write('moving.yaml', documents(...moved, ...plain('overtaken'), overtaken.route('closer', 'app', closer)));
+    const end = Date.now() + 30_000;
+    const areFound = async () => (await Promise.all(namespaces.map(causes))).every((text) => text.includes('has had none'));
+    await until('the warnings', async () => Date.now() > end || (await areFound()));
+    if (attempt === 4 || (await areFound())) break;
+    await up.write('moving.yaml', documents(...namespaces.flatMap((namespace) => plain(namespace))));
+  }
+  assert.match(await causes('unplugged'), /none since a listener of its Gateway changed; clients must now use port 8081/);
+  assert.match(await causes('overtaken'), /none since HTTPRoute overtaken.closer changed/);
+  await until('the incident', async () =>
+    (await incidents('namespace=overtaken')).some(({ cause }) => cause.title.includes('have stopped')),
+  );
 });
 
 test('while no shard reports, each tenant sees that the platform is the cause', async (t) => {

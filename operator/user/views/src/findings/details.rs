@@ -220,7 +220,7 @@ fn changes_of_request(filter: &Filter) -> Vec<String> {
             let set = set.map(|header| format!("sets the header {}", header.name));
             removed.chain(set).collect()
         }
-        Filter::Rewrite(_) => vec!["rewrites the URL".into()],
+        Filter::Rewrite(_) => vec!["rewrites the host or the path".into()],
         _ => Vec::new(),
     }
 }

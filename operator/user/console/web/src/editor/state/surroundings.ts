@@ -43,6 +43,7 @@ const UNKNOWN: Choices = {
   services: [],
   certificates: [],
   classes: [],
+  sharedClasses: [],
   creatable: ['HTTPRoute', 'Gateway', 'SecurityPolicy', 'TrafficPolicy', 'Secret'],
 };
 
