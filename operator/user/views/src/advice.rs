@@ -296,7 +296,7 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
         ),
         Cause::HeadTooLarge => (
             "the URL and the request headers are too large",
-            "raise limits in a ClientPolicy",
+            "let the clients send fewer or smaller cookies, or raise limits in a ClientPolicy",
         ),
         Cause::ClientTimeout => (
             "the client has sent its request too slowly",
@@ -393,7 +393,7 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
         ),
         Cause::UpstreamClosed => (
             "the backend has closed the connection before its response",
-            "read the log of the backend. If it expects TLS, add a BackendTLSPolicy",
+            "read the log of the backend, which probably crashes. If it has begun to expect TLS instead, add a BackendTLSPolicy",
         ),
         Cause::UpstreamCancelled => (
             "the backend has cancelled the HTTP/2 stream",
@@ -409,7 +409,7 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
         ),
         Cause::UpstreamProtocol => (
             "the response of the backend is malformed or has too large headers",
-            "correct the response, or the protocol of the port: appProtocol in the Service, and its BackendTLSPolicy",
+            "correct the response. If the Service has changed, check its targetPort and the protocol of the port",
         ),
         Cause::UpstreamTimeout => (
             "the backend has not answered within the timeout",

@@ -307,7 +307,10 @@ fn of_error(
             (Subject::Listener(..), Some(error)) => {
                 Some(format!("for example {} ({error})", request.url))
             }
-            (Subject::Listener(..), None) => Some(format!("for example {}", request.url)),
+            (Subject::Listener(..), None) => Some(match &*request.method {
+                "" | "GET" | "_OTHER" => format!("for example {}", request.url),
+                method => format!("for example {method} {}", request.url),
+            }),
             (Subject::Route(_), error) => error
                 .as_ref()
                 .map(|error| format!("the newest error: {error}")),

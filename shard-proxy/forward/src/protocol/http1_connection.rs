@@ -114,6 +114,19 @@ impl Http1Connection {
         }
     }
 
+    /// The `Host` header in a head that was refused, if it has arrived. It only tells whose error that is.
+    #[cold]
+    pub(crate) fn refused_host(&self) -> Option<http::HeaderValue> {
+        let state = self.0.borrow();
+        let lines = state.input.split_inclusive(|byte| *byte == b'\n');
+        let mut lines = lines.take_while(|line| line.ends_with(b"\n") && *line != b"\r\n");
+        let value = lines.find_map(|line| {
+            let (name, value) = line.split_at_checked("host:".len())?;
+            name.eq_ignore_ascii_case(b"host:").then_some(value)
+        })?;
+        http::HeaderValue::from_bytes(value.trim_ascii()).ok()
+    }
+
     /// Whether no part of a next request was received.
     pub(crate) fn is_idle(&self) -> bool {
         self.0.borrow().input.is_empty()

@@ -311,13 +311,15 @@ pub(crate) fn connection_without_shard(
 }
 
 /// Counts and logs a request whose head the parser has refused.
-pub(crate) fn head_refused(connection: &Connection, cause: Cause) {
+pub(crate) fn head_refused(connection: &Connection, host: Option<&str>, cause: Cause) {
     let Connection {
         gateway, worker, ..
     } = connection;
     worker.stats.refused(cause);
     let request = WithoutRule {
-        host: connection.server_name.as_deref().unwrap_or_default(),
+        host: host
+            .or(connection.server_name.as_deref())
+            .unwrap_or_default(),
         status: cause.status(),
         cause: Some(cause),
         is_failure: false,

@@ -215,15 +215,15 @@ fn route_request(
         Err(Refusal::NoShard) => Err(record.found_no_shard()),
     };
     if let Err(cause) = admitted {
-        record.note_unchecked_target(&parts);
-        return Err(early(cause));
+        return Err(refuse_unchecked(cause, &parts, record));
     }
-    let body = body.map_err(early)?;
+    let body = body.map_err(|cause| refuse_unchecked(cause, &parts, record))?;
     if let Some(line) = &mut record.line {
         line.upload = body.progress();
     }
     let lines_max = connection.config.headers_max;
-    let found = headers::check_request(&parts, lines_max).map_err(early)?;
+    let found = headers::check_request(&parts, lines_max)
+        .map_err(|cause| refuse_unchecked(cause, &parts, record))?;
     let authority = host::authority(&parts)
         .or_else(|| host::add_missing(&mut parts, connection.server_name.as_deref()))
         .ok_or(early(Cause::BadRequest))?;
@@ -289,6 +289,13 @@ fn route_request(
         client: forwarded_client.map_or(connection.peer, |address| (address, 0).into()),
     };
     run_ready_steps(tenant_view, &table, request, candidate, record)
+}
+
+/// Refuses a request before its host is checked.
+#[cold]
+fn refuse_unchecked(cause: Cause, parts: &Parts, record: &mut RequestRecord) -> Failed {
+    record.note_unchecked_target(parts);
+    (cause, None)
 }
 
 /// A request whose rule or listener has steps.

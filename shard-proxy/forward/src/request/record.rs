@@ -380,6 +380,8 @@ impl RequestRecord {
             && let Some(host) = crate::host::matched(authority.as_value())
         {
             self.target.set(&host, parts.uri.path());
+        } else if let Some(name) = &self.connection.server_name {
+            self.target.set(name, "");
         }
     }
 

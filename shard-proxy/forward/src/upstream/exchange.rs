@@ -105,6 +105,8 @@ pub(crate) enum ExchangeError {
     Tls,
     #[error("the endpoint answers with HTTP/2")]
     Http2,
+    #[error("the endpoint does not answer with HTTP")]
+    NoHttp,
     #[error("malformed response")]
     Framing(#[from] Malformed),
     #[error("the endpoint switched to a protocol that was not requested")]
@@ -122,6 +124,9 @@ fn refused_head(error: HeadError, input: &[u8]) -> ExchangeError {
     match input {
         [ALERT, 3, ..] => ExchangeError::Tls,
         [0, _, _, SETTINGS | GOAWAY, ..] => ExchangeError::Http2,
+        _ if error == HeadError::Malformed && !input.trim_ascii_start().starts_with(b"HTTP") => {
+            ExchangeError::NoHttp
+        }
         _ => ExchangeError::Head(error),
     }
 }

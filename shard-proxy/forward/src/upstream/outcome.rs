@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
+use rustls::AlertDescription as Alert;
 use shard_proxy_table::head::response;
 
 use super::connect_error::{ConnectError, OpenError};
@@ -181,11 +182,14 @@ impl SendError {
         match self {
             Self::Unsent { error, .. } => error.as_ref()?.describe().map(Into::into),
             Self::Broken {
-                reused: false,
-                received: Received::Nothing,
-                ..
-            } => Some("it closes new connections without a byte, as a server does that expects TLS or a PROXY header, or that crashes".into()),
-            Self::Broken { error, .. } => describe_response(&**error).map(Into::into),
+                error,
+                reused,
+                received,
+            } => {
+                let is_silent = !reused && *received == Received::Nothing;
+                let silence = is_silent.then_some("it closes new connections without a byte");
+                describe_response(&**error).or(silence).map(Into::into)
+            }
             Self::Overflow => None,
         }
     }
@@ -197,6 +201,7 @@ impl SendError {
             ExchangeError::Head(_)
             | ExchangeError::Tls
             | ExchangeError::Http2
+            | ExchangeError::NoHttp
             | ExchangeError::Framing(_)
             | ExchangeError::Protocol => Received::Malformed,
         };
@@ -215,9 +220,19 @@ fn describe_response(error: &(dyn Error + 'static)) -> Option<&'static str> {
     }
     Some(match error.downcast_ref()? {
         ExchangeError::Head(HeadError::TooLarge) => TOO_LARGE,
-        ExchangeError::Head(HeadError::Malformed) => {
-            "its response is not HTTP/1.1, or has an invalid header"
+        ExchangeError::Head(HeadError::Malformed) => "its response has an invalid status or header",
+        ExchangeError::NoHttp => {
+            "its answer is not HTTP, so the Service leads to the port of another kind of server"
         }
+        ExchangeError::NoResponse(Some(error)) => match error.get_ref()?.downcast_ref()? {
+            rustls::Error::AlertReceived(Alert::CertificateRequired) => {
+                "it requires a client certificate, and the Gateway has none"
+            }
+            rustls::Error::AlertReceived(
+                Alert::BadCertificate | Alert::UnknownCA | Alert::CertificateExpired,
+            ) => "it refuses the client certificate of the Gateway",
+            _ => return None,
+        },
         ExchangeError::Tls => "it expects TLS, so its Service needs a BackendTLSPolicy",
         ExchangeError::Http2 => {
             "it speaks only HTTP/2, so the port of its Service needs appProtocol: kubernetes.io/h2c"
@@ -227,7 +242,7 @@ fn describe_response(error: &(dyn Error + 'static)) -> Option<&'static str> {
         }
         ExchangeError::Protocol => "it switches to a protocol that the client has not asked for",
         ExchangeError::Truncated(_) => "it closes the connection within its response headers",
-        ExchangeError::NoResponse(_) | ExchangeError::Upload(_) => return None,
+        ExchangeError::NoResponse(None) | ExchangeError::Upload(_) => return None,
     })
 }
 

@@ -117,6 +117,9 @@ const up = await startUp({
     modern.object('shardway.dev/v1alpha1', 'ClientPolicy', 'tls', {
       spec: { targetRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', name: 'web' }], tls: { minVersion: '1.3' } },
     }),
+    ...withBackend('no-http', await tcpBackend((socket) => socket.end('-ERR unknown command\r\n'))),
+    ...plain('large-head'),
+    ...plain('only-get', { rules: [{ matches: [{ method: 'GET' }], backendRefs: [{ name: 'app', port: 80 }] }] }),
     ...plain('throttled'),
     throttled.policy('TrafficPolicy', 'shop', { rateLimits: [{ name: 'all', rate: { count: 1, interval: '1m' } }] }),
     ...plain('unready'),
@@ -177,6 +180,7 @@ async function authorize(namespace: string, credentials: string) {
 const foreignToken = [{ alg: 'ES256' }, { iss: 'https://other.test' }, {}].map((part) =>
   Buffer.from(JSON.stringify(part)).toString('base64url'),
 );
+const onlyGet = await addressOf(up, 'only-get');
 const [calls, scanned, scannedTls] = [
   await addressOf(up, 'grpc'),
   await addressOf(up, 'scanned', 'http'),
@@ -220,6 +224,9 @@ after(
     await distrust('unchained'),
     await distrust('modern', '-tls1_2'),
     ...(await Promise.all(['cookies', 'only-h2', 'only-tls', 'stripped'].map((name) => get(name)))),
+    await get('no-http'),
+    await authorize('large-head', `Bearer ${'x'.repeat(70_000)}`),
+    () => sendTcp(onlyGet, head('shop.test', 'DELETE /')),
     await get('unplugged'),
     await get('overtaken'),
     await get('typo'),
@@ -268,6 +275,9 @@ const OUTAGES: [string, string, RegExp, RegExp][] = [
   ['only-h2', 'HTTPRoute', /it speaks only HTTP.2, so the port of its Service needs appProtocol/, /protocol of the port/],
   ['only-tls', 'HTTPRoute', /it expects TLS, so its Service needs a BackendTLSPolicy/, /protocol of the port/],
   ['stripped', 'HTTPRoute', /got 401: .* a filter of the route removes the header authorization/, /after the filters/],
+  ['no-http', 'HTTPRoute', /its answer is not HTTP/, /check its targetPort/],
+  ['large-head', 'Gateway', /got 431 \(HTL\).*for example http:..shop.test/, /smaller cookies/],
+  ['only-get', 'Gateway', /no rule matches; for example DELETE http:..shop.test/, /similar rules/],
   ['throttled', 'HTTPRoute', /429 \(RLP\).*rateLimits of the policy: .*1/, /raise the rate/],
   ['verified', 'HTTPRoute', /BackendTLSPolicy verified.app expects TLS with a certificate for app.test/, /this port speaks TLS/],
   ['looping', 'HTTPRoute', /on the listener https the redirect leads back to the same rule/, /with sectionName/],

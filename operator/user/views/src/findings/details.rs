@@ -55,6 +55,9 @@ pub(super) fn of(
             Some(Cause::UpstreamCertificate | Cause::UpstreamTls) => {
                 backend.and_then(|backend| of_backend_tls(objects, backend))
             }
+            Some(Cause::UpstreamClosed) => {
+                backend.and_then(|backend| of_close_after_handshake(objects, backend))
+            }
             Some(Cause::UpstreamTimeout) => Some(of_timeout(objects, subject, sample)),
             Some(cause) => sample.and_then(|sample| of_policy(objects, scope, cause, sample)),
             None => sample.and_then(|sample| of_backend_refusal(objects, subject, sample)),
@@ -150,6 +153,16 @@ fn of_backend_tls(objects: &Objects<'_>, backend: &BackendKey) -> Option<Details
             "{policy} expects TLS with a certificate for {hostname}"
         )],
         object: Some((&policy).into()),
+        ..Details::default()
+    })
+}
+
+/// With TLS 1.3, a server refuses a client's certificate only after the client has finished.
+fn of_close_after_handshake(objects: &Objects<'_>, backend: &BackendKey) -> Option<Details> {
+    let (policy, _) = references::tls_policy(objects.index(), backend)?;
+    Some(Details {
+        facts: vec![format!("the TLS handshake of {policy} precedes that")],
+        fix: Some("if the backend requires a client certificate, set spec.tls.backend.clientCertificateRef in the Gateway. Otherwise, read the log of the backend".into()),
         ..Details::default()
     })
 }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures::future::Either;
 use http::{Method, StatusCode, Version};
+use shard_proxy_table::head::AsValue;
 use shard_proxy_table::head::Response;
 use shard_proxy_table::head::request::Parts;
 use tokio::io::AsyncWrite;
@@ -123,14 +124,29 @@ async fn serve_requests(connection: &Rc<Connection>, client: &Rc<Http1Connection
 
 /// Answers a head that cannot be read, and continues as [`shut_down`].
 async fn refuse(
-    connection: &Connection,
+    connection: &Rc<Connection>,
     client: &Http1Connection,
     cause: Cause,
 ) -> Option<Duration> {
-    log::head_refused(connection, cause);
+    count_refusal(connection, client, cause);
     let response = respond(client, failed(cause), RequestInfo::REFUSED, None);
     response.await.ok()?;
     shut_down(connection, client).await
+}
+
+/// Counts a refused head for its host, so that the owner of the host sees the error.
+#[cold]
+fn count_refusal(connection: &Rc<Connection>, client: &Http1Connection, cause: Cause) {
+    // Only the limits refuse the heads of real clients.
+    let authority = client.refused_host();
+    let Some(authority) = authority.filter(|_| cause == Cause::HeadTooLarge) else {
+        return log::head_refused(connection, None, cause);
+    };
+    let mut parts = Parts::from(http::Request::new(()).into_parts().0);
+    parts.headers.insert(&http::header::HOST, &authority);
+    let view = connection.for_request(&parts);
+    let host = crate::host::matched(authority.as_value());
+    log::head_refused(view.as_ref().unwrap_or(connection), host.as_deref(), cause);
 }
 
 #[allow(clippy::large_enum_variant)] // a box would cost an allocation for each request
