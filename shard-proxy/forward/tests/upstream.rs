@@ -58,7 +58,11 @@ fn the_sample_of_an_error_says_how_the_endpoint_has_failed() {
     let upgrade = "Connection: upgrade\r\nUpgrade: websocket\r\n";
     for (endpoint, headers, expected) in [
         (refusing(), "", Some("connection refused")),
-        (closes.address, "", Some("expects TLS")),
+        (
+            closes.address,
+            "",
+            Some("closes new connections without a byte"),
+        ),
         (refuses.address, upgrade, Some("WebSocket")),
         (refuses.address, "", None),
     ] {

@@ -1,4 +1,5 @@
-//! Redirect loops. Each response of a loop is a success for the shard, although no client gets a page.
+//! Redirect loops and dead ends. Each such response is a success for the shard, although no client
+//! gets a page.
 
 use api::{BackendKey, GatewayKey, ListenerKey, RouteKey};
 use api_admin::{Finding, ProblemCause, Runbook};
@@ -35,6 +36,19 @@ pub(crate) fn finding(
             ),
             fix: "attach a redirect to HTTPS only to the HTTP listener, with sectionName in parentRefs. For another redirect, keep its target out of the hostnames and matches of the rule".into(),
             group: group(route, "A redirect leads back to itself"),
+            ..Finding::default()
+        });
+    }
+    if of_filters >= REDIRECTS_MIN
+        && let Some(port) = port_without_listener(objects, route)
+    {
+        return Some(Finding {
+            cause: format!(
+                "{of_filters} requests in the last minute were redirected, and a rule redirects to port {port} of the same host, on which its Gateway has no listener"
+            ),
+            fix: "add a listener for this port, or correct the port of the redirect. If another Gateway or a load balancer serves the port, nothing is wrong".into(),
+            is_warning: true,
+            group: group(route, "A redirect leads to a port without a listener"),
             ..Finding::default()
         });
     }
@@ -101,6 +115,28 @@ fn looping_listener(objects: &Objects<'_>, route: &RouteKey) -> Option<ListenerK
         }
     }
     None
+}
+
+/// The port to which a rule of the route redirects, if no Gateway of the route listens on it.
+fn port_without_listener(objects: &Objects<'_>, route: &RouteKey) -> Option<u16> {
+    let tables = attachments::tables(objects, route);
+    let has_listener = |port: u16| {
+        tables.iter().any(|table| {
+            let mut listeners = objects.translation().listeners(&table.whole());
+            listeners.any(|(_, spec)| spec.port == port)
+        })
+    };
+    let mut rules =
+        (tables.iter()).flat_map(|table| attachments::served_rules(objects, table, route));
+    rules.find_map(|entry| {
+        let GatewayEntry::Rule(rule) = &entry else {
+            return None;
+        };
+        let redirect = redirect_of(rule).filter(|redirect| redirect.hostname.is_none())?;
+        // A CDN or a load balancer in front of the Gateway often serves the usual ports.
+        let port = redirect.port.filter(|port| ![80, 443].contains(port))?;
+        (!has_listener(port)).then_some(port)
+    })
 }
 
 fn redirect_of(rule: &RuleSpec) -> Option<&Redirect> {

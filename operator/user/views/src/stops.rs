@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use api::{GatewayKey, RouteKey};
 use api_admin::{Finding, ProblemCause, Runbook};
+use api_snapshot::config::ListenerProtocol;
 use operator_slo::Edited;
 
 use crate::attachments;
@@ -47,16 +48,23 @@ pub(crate) fn finding(objects: &Objects<'_>, route: &RouteKey) -> Option<Finding
 /// It names only the ports of the route itself, because the Gateway can belong to another tenant.
 fn listener_edit(objects: &Objects<'_>, table: &GatewayKey, route: &RouteKey) -> String {
     let listeners = attachments::serving_listeners(objects, table, route);
-    let ports: BTreeSet<_> = listeners
-        .iter()
-        .filter_map(|key| Some(attachments::listener(objects, table, key)?.port.to_string()))
+    let specs = (listeners.iter()).filter_map(|key| attachments::listener(objects, table, key));
+    let ways: BTreeSet<_> = specs
+        .map(|spec| {
+            let is_https = spec.protocol == ListenerProtocol::Https;
+            format!(
+                "{} on port {}",
+                if is_https { "HTTPS" } else { "HTTP" },
+                spec.port
+            )
+        })
         .collect();
-    let ports: Vec<_> = ports.into_iter().collect();
-    if ports.is_empty() {
+    let ways: Vec<_> = ways.into_iter().collect();
+    if ways.is_empty() {
         return "a listener of its Gateway changed".to_owned();
     }
     format!(
-        "a listener of its Gateway changed; clients must now use port {}",
-        ports.join(" or ")
+        "a listener of its Gateway changed; clients must now use {}",
+        ways.join(" or ")
     )
 }

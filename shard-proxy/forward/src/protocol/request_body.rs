@@ -1,5 +1,6 @@
 //! The body of a request: frame by frame, at the endpoint's pace, with sanitized trailers.
 
+mod buffer;
 mod checked;
 mod outbox;
 mod prefix;
@@ -32,7 +33,8 @@ use crate::protocol::streams::Streams;
 use crate::tenancy::scheduler::with_current;
 use crate::tenancy::throttle::Throttle;
 
-pub(crate) use self::checked::{Buffer, CheckedBody};
+pub(crate) use self::buffer::Buffer;
+pub(crate) use self::checked::CheckedBody;
 pub(crate) use self::outbox::Outbox;
 pub(crate) use self::prefix::PrefixCopy;
 pub(crate) use self::recording::Recording;

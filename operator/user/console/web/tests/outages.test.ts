@@ -120,6 +120,14 @@ const up = await startUp({
     ...withBackend('no-http', await tcpBackend((socket) => socket.end('-ERR unknown command\r\n'))),
     ...plain('large-head'),
     ...plain('only-get', { rules: [{ matches: [{ method: 'GET' }], backendRefs: [{ name: 'app', port: 80 }] }] }),
+    ...plain('dead-end', { rules: [{ filters: [{ type: 'RequestRedirect', requestRedirect: { scheme: 'https', port: 8443 } }] }] }),
+    ...withBackend('no-ca', await answering('200 OK')),
+    site('no-ca').object('gateway.networking.k8s.io/v1', 'BackendTLSPolicy', 'app', {
+      spec: {
+        targetRefs: [{ group: '', kind: 'Service', name: 'app' }],
+        validation: { hostname: 'app.test', caCertificateRefs: [{ group: '', kind: 'ConfigMap', name: 'gone' }] },
+      },
+    }),
     ...plain('throttled'),
     throttled.policy('TrafficPolicy', 'shop', { rateLimits: [{ name: 'all', rate: { count: 1, interval: '1m' } }] }),
     ...plain('unready'),
@@ -227,6 +235,8 @@ after(
     await get('no-http'),
     await authorize('large-head', `Bearer ${'x'.repeat(70_000)}`),
     () => sendTcp(onlyGet, head('shop.test', 'DELETE /')),
+    await get('dead-end'),
+    await get('no-ca'),
     await get('unplugged'),
     await get('overtaken'),
     await get('typo'),
@@ -278,6 +288,7 @@ const OUTAGES: [string, string, RegExp, RegExp][] = [
   ['no-http', 'HTTPRoute', /its answer is not HTTP/, /check its targetPort/],
   ['large-head', 'Gateway', /got 431 \(HTL\).*for example http:..shop.test/, /smaller cookies/],
   ['only-get', 'Gateway', /no rule matches; for example DELETE http:..shop.test/, /similar rules/],
+  ['dead-end', 'HTTPRoute', /redirects to port 8443 of the same host, on which its Gateway has no listener/, /add a listener/],
   ['throttled', 'HTTPRoute', /429 \(RLP\).*rateLimits of the policy: .*1/, /raise the rate/],
   ['verified', 'HTTPRoute', /BackendTLSPolicy verified.app expects TLS with a certificate for app.test/, /this port speaks TLS/],
   ['looping', 'HTTPRoute', /on the listener https the redirect leads back to the same rule/, /with sectionName/],
@@ -370,6 +381,12 @@ test('a mistake and the errors that it causes are one incident, which begins wit
     assert.match(incident?.problems.at(-1)?.message ?? '', symptom);
   }
 });
+
+test('the fix for a failed handshake with a backend is about the mistake in its policy', () =>
+  until('the fix', async () => {
+    const { findings } = await health('HTTPRoute/no-ca/shop');
+    return findings.some(({ fix }) => /^correct BackendTLSPolicy no-ca.app: .*gone does not exist/.test(fix));
+  }).then(() => {}));
 
 test('the fix for endpoints that are not ready is about their readiness', async () => {
   const [incident, ...others] = await until('the mistake and its errors', async () => {
@@ -464,7 +481,7 @@ test('a route whose clients no longer reach it has a problem, although no shard 
     if (attempt === 4 || (await areFound())) break;
     await up.write('moving.yaml', documents(...namespaces.flatMap((namespace) => plain(namespace))));
   }
-  assert.match(await causes('unplugged'), /none since a listener of its Gateway changed; clients must now use port 8081/);
+  assert.match(await causes('unplugged'), /none since a listener of its Gateway changed; clients must now use HTTP on port 8081/);
   assert.match(await causes('overtaken'), /none since HTTPRoute overtaken.closer changed/);
   await until('the incident', async () =>
     (await incidents('namespace=overtaken')).some(({ cause }) => cause.title.includes('have stopped')),

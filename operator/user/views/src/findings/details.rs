@@ -148,6 +148,15 @@ fn requirement_text(scope: &Scope, validation: &ClientValidation) -> String {
 
 fn of_backend_tls(objects: &Objects<'_>, backend: &BackendKey) -> Option<Details> {
     let (policy, hostname) = references::tls_policy(objects.index(), backend)?;
+    // For example, its CA is missing.
+    if let Some(defect) = objects.statuses.defects_of(&policy).first() {
+        return Some(Details {
+            fix: Some(format!("correct {policy}: {}", defect.message)),
+            object: Some((&policy).into()),
+            group: Some(crate::defect_cause(&policy.namespace, defect)),
+            ..Details::default()
+        });
+    }
     Some(Details {
         facts: vec![format!(
             "{policy} expects TLS with a certificate for {hostname}"
