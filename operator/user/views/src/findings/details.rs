@@ -70,8 +70,23 @@ pub(super) fn of(
         let fact = objects.translation().backend(backend);
         let endpoints = fact.map_or(0, |fact| fact.endpoints.len());
         details.facts.extend(ejected_text(&addresses, endpoints));
+        // Shards try the endpoints that still serve, so the error can be one of a connection.
+        if lacks_ready_endpoint(objects, subject, backend) {
+            details.group = Some(Mistake::Endpoints.cause(subject.namespace()));
+        }
     }
     details
+}
+
+fn lacks_ready_endpoint(objects: &Objects<'_>, subject: &Subject, backend: &BackendKey) -> bool {
+    let Subject::Route(route) = subject else {
+        return false;
+    };
+    let (index, translation) = (objects.index(), objects.translation());
+    references::parts(index, route).iter().any(|part| {
+        let mut lacking = translation.backends_without_endpoints(index, part);
+        lacking.any(|key| key == backend)
+    })
 }
 
 /// The error is a symptom of a mistake that a status reports, so both are one incident.
