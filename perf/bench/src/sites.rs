@@ -9,7 +9,7 @@ mod draws;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
-pub(crate) use self::clients::{Clients, Load, Protocol, Results};
+pub(crate) use self::clients::{Clients, Load, Protocol, Results, Success};
 use crate::authority::Authority;
 use crate::manifests::{self, GATEWAY_API_VERSION, gateway_spec, object};
 use crate::proc::Process;

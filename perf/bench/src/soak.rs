@@ -112,7 +112,7 @@ fn send(
             new_connections,
             seed,
         });
-        sent += step.latencies.len() + step.failed;
+        sent += step.successes.len() + step.failed;
         all.failed += step.failed;
         if all.errors.len() < 10 {
             let second = began.elapsed().as_secs();

@@ -1,8 +1,8 @@
 //! `train`: the load from which a release records its profile for profile-guided optimisation.
 //!
-//! It resembles a small site, then many smaller tenants, and then quiet ones. It differs from the comparisons with other proxies in its
-//! routes, headers, sizes, clients and backend. So their figures are not those of a program that was optimised for them. Code that this
-//! load does not reach is optimised as without a profile.
+//! It resembles a small site, then many smaller tenants, and then quiet ones. Its routes, headers, sizes, clients and backend differ from
+//! those of the comparisons with other proxies, but its quiet tenants take the same path through the code as those of `pool`. Code that
+//! this load does not reach is optimised as without a profile.
 
 mod backend;
 mod client;

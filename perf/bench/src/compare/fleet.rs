@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use super::schedule::{RELEASE_PROFILE, SHIPPED, Scenario, Schedule};
+use super::schedule::{INSTALLED, PROFILE_GUIDED, Scenario, Schedule};
 use crate::certificate::Certificate;
 use crate::one_shard::WebGateway;
 use crate::peers::{self, BACKEND, EnvoyConfig, HAPROXY, NGINX, Peer};
@@ -23,7 +23,7 @@ pub(crate) struct Options {
     /// Program of the proxy with Pingora; `cargo xtask bench proxy` builds it
     #[arg(long, value_name = "FILE")]
     pingora: Option<PathBuf>,
-    /// A second shard, of the profile `release`; `cargo xtask bench` builds it
+    /// A second shard, as `cargo xtask release` builds it; `cargo xtask bench NAME --profile-guided` passes it
     #[arg(long, value_name = "FILE")]
     release_shard: Option<PathBuf>,
     /// Measure only the rows whose names contain TEXT; can be repeated
@@ -98,9 +98,9 @@ impl Options {
     pub(super) fn start_with_shard_flags(&self, job: Job, flags: &[&str]) -> anyhow::Result<Fleet> {
         let folder = tempfile::tempdir()?;
         let release = self.release_shard.clone();
-        let release = release.map(|program| (RELEASE_PROFILE, Some(program)));
+        let release = release.map(|program| (PROFILE_GUIDED, Some(program)));
         let (mut proxies, mut gateways) = (Vec::new(), Vec::new());
-        for (name, shard) in [(SHIPPED, None)].into_iter().chain(release) {
+        for (name, shard) in [(INSTALLED, None)].into_iter().chain(release) {
             let gateway = shardway(job, shard, flags)?;
             let address = match job {
                 Job::Tls => gateway.https,

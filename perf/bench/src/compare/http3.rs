@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 
-use super::schedule::{Limits, SHIPPED, Scenario, Schedule};
+use super::schedule::{INSTALLED, Limits, Scenario, Schedule};
 use crate::certificate::Certificate;
 use crate::manifests::{
     GATEWAY_API_VERSION, ONE_RULE, catch_all, gateway_spec, object, policy, service,
@@ -64,7 +64,7 @@ pub(crate) fn http3(options: &Http3Options) -> anyhow::Result<()> {
         fs::read_to_string(certificate.certificate_file())? + &key,
     )?;
     let proxies = [
-        Peer::of(SHIPPED, shard.pid(), shard.address(PORT)?.to_string()),
+        Peer::of(INSTALLED, shard.pid(), shard.address(PORT)?.to_string()),
         haproxy(&options.peers.join("haproxy"), folder.path(), &pem)?,
         nginx(&options.peers.join("nginx"), folder.path(), &pem)?,
     ];
@@ -78,7 +78,7 @@ pub(crate) fn http3(options: &Http3Options) -> anyhow::Result<()> {
     for proxy in &proxies {
         let kib = idle_kib(proxy.pid, || client(proxy)).context(proxy.name)?;
         match proxy.name {
-            SHIPPED => verdict(IDLE, kib, IDLE_KIB_MAX),
+            INSTALLED => verdict(IDLE, kib, IDLE_KIB_MAX),
             name => println!("{name}: {kib:.1} {IDLE} ({})", proxy.version),
         }
     }

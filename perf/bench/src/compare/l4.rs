@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use self::datagrams::{exchange, start_echo_backend};
-use super::schedule::{Limits, SHIPPED, Scenario, Schedule};
+use super::schedule::{INSTALLED, Limits, Scenario, Schedule};
 use crate::certificate::Certificate;
 use crate::load::{h2load, wrk};
 use crate::manifests::{GATEWAY_API_VERSION, object, service, udp_service};
@@ -35,7 +35,7 @@ pub(crate) fn l4(schedule: Schedule) -> anyhow::Result<()> {
     let shard = OneShard::start(manifests(&datagrams), 0, Some(0))?;
     let shardway = |port: u16| {
         let address = shard.address(port)?;
-        Ok::<_, anyhow::Error>(Peer::of(SHIPPED, shard.pid(), address.to_string()))
+        Ok::<_, anyhow::Error>(Peer::of(INSTALLED, shard.pid(), address.to_string()))
     };
 
     let haproxy = haproxy(folder.path())?;

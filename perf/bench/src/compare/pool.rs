@@ -2,26 +2,27 @@
 //! proxy, and find little of their state in the CPU's caches.
 
 mod proxies;
+mod table;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 
-use self::proxies::{Fleet, Proxy};
-use super::schedule::{median, ratios};
+use self::proxies::{Fleet, Running};
+use self::table::{Measured, Table};
 use crate::manifests::at_least_one;
-use crate::series::Quantiles;
-use crate::sites::{Clients, Load, Protocol};
+use crate::sites::{Clients, Load, Protocol, Success};
 use crate::tenancy::joined;
 use crate::{proc, verdict};
 
-/// The size that has the limit, and also the rows without changes.
+/// The size that also has the rows without changes. The limits apply from its number of tenants.
 const MAIN: Size = Size {
     tenants: 1000,
     workers: 1,
 };
-const RATIO_MAX: f64 = 0.95;
+const CPU_RATIO_MAX: f64 = 0.95;
+const P99_RATIO_MAX: f64 = 1.2;
 /// The part of the requests that opens a connection, in the rows with changes.
 const NEW_CONNECTIONS: f64 = 0.05;
 const ENDPOINT_CHANGE_EVERY: Duration = Duration::from_secs(1);
@@ -58,6 +59,9 @@ pub(crate) struct PoolOptions {
     /// Folder with the programs haproxy and nginx; `cargo xtask bench` unpacks those of Debian 13 [default: the PATH]
     #[arg(long, value_name = "DIR")]
     peers: Option<PathBuf>,
+    /// A second shard, as `cargo xtask release` builds it; `cargo xtask bench pool --profile-guided` passes it
+    #[arg(long, value_name = "FILE")]
+    release_shard: Option<PathBuf>,
 }
 
 impl PoolOptions {
@@ -112,17 +116,6 @@ const ROWS: [Row; 4] = [
     Row { name: "HTTP/2 and TLS, with changes", protocol: Protocol::Http2, has_changes: true },
 ];
 
-/// What one proxy has done in the rounds of a row.
-#[derive(Default)]
-struct Measured {
-    /// For each round, the CPU for each request.
-    micros: Vec<f64>,
-    latencies: Vec<Duration>,
-    backend_connections: u64,
-    /// After the last round, with its connections.
-    memory_mib: f64,
-}
-
 /// Prints a table for each size. A failed request is an error.
 pub(crate) fn pool(options: &PoolOptions) -> anyhow::Result<()> {
     for size in &options.sizes {
@@ -143,7 +136,8 @@ pub(crate) fn pool(options: &PoolOptions) -> anyhow::Result<()> {
         NEW_CONNECTIONS * 100.0
     );
     options.sizes.iter().try_for_each(|size| {
-        let fleet = Fleet::start(*size, options.peers.as_deref())?;
+        let (peers, release_shard) = (options.peers.as_deref(), options.release_shard.as_deref());
+        let fleet = Fleet::start(*size, peers, release_shard)?;
         measure(&fleet, *size, options)
     })
 }
@@ -151,39 +145,35 @@ pub(crate) fn pool(options: &PoolOptions) -> anyhow::Result<()> {
 fn measure(fleet: &Fleet, size: Size, options: &PoolOptions) -> anyhow::Result<()> {
     let Size { tenants, workers } = size;
     println!("\n## {tenants} tenants, workers: {workers}");
-    for peer in &fleet.peers[1..] {
-        println!("{}", peer.version);
+    for running in &fleet.proxies {
+        if !running.proxy.is_shard() {
+            println!("{}", running.peer.version);
+        }
     }
-    let names = Proxy::ALL.map(Proxy::name).join(" | ");
-    println!("\n| | {names} | ratio to the best peer |\n|---|---|---|---|---|");
-    let mut verdicts = Vec::new();
+    let table = Table::begin(fleet.proxies.iter().map(|running| running.proxy).collect());
+    let (mut verdicts, mut stalls) = (Vec::new(), Vec::new());
     let at_rest = |when: &str, settle| {
-        let (name, millicores) = (
-            format!("millicores at rest, {when}"),
-            millicores(fleet, settle),
-        );
-        print_row(&name, millicores, None);
-        (tenants >= IDLE_TENANTS).then_some((
-            name,
-            millicores[Proxy::Shardway as usize],
-            IDLE_MILLICORES_MAX,
-        ))
+        let name = format!("millicores at rest, {when}");
+        let millicores = millicores(fleet, settle);
+        table.print_row(&name, &millicores, &[]);
+        (tenants >= IDLE_TENANTS).then_some((name, millicores[0], IDLE_MILLICORES_MAX))
     };
     verdicts.extend(at_rest("before the traffic", SETTLE));
     for row in options.rows(size) {
-        let ratio = print_rows(row.name, measure_row(fleet, row, options)?);
-        verdicts.extend((size == MAIN).then(|| {
-            (
-                format!("{}: Shardway / the best peer", row.name),
-                ratio,
-                RATIO_MAX,
-            )
-        }));
+        let measured = measure_row(fleet, row, options)?;
+        let ratios = table.print_rows(row.name, &measured);
+        stalls.push(table.stalls(row.name, &measured));
+        if tenants >= MAIN.tenants && workers == MAIN.workers {
+            let name = format!("{}: CPU of Shardway / the best peer", row.name);
+            verdicts.push((name, ratios.cpu, CPU_RATIO_MAX));
+            let name = format!("{}: p99 of Shardway / nginx", row.name);
+            verdicts.extend(row.has_changes.then_some((name, ratios.p99, P99_RATIO_MAX)));
+        }
     }
     if tenants >= IDLE_TENANTS {
         verdicts.extend(at_rest("after the traffic", SETTLE_AFTER_TRAFFIC));
     }
-    println!();
+    println!("\n{}", stalls.concat());
     for (name, figure, limit) in verdicts {
         verdict(&name, figure, limit);
     }
@@ -191,9 +181,12 @@ fn measure(fleet: &Fleet, size: Size, options: &PoolOptions) -> anyhow::Result<(
 }
 
 /// The proxies take turns. Each gets the same requests at the same times.
-fn measure_row(fleet: &Fleet, row: Row, options: &PoolOptions) -> anyhow::Result<[Measured; 3]> {
-    let clients = fleet.clients(row.protocol)?;
-    let mut measured = Proxy::ALL.map(|_| Measured::default());
+fn measure_row(fleet: &Fleet, row: Row, options: &PoolOptions) -> anyhow::Result<Vec<Measured>> {
+    let (mut clients, mut measured) = (Vec::new(), Vec::new());
+    for running in &fleet.proxies {
+        clients.push(fleet.clients(running.proxy, row.protocol)?);
+        measured.push(Measured::default());
+    }
     for round in 0..options.rounds as u64 {
         let load = Load {
             per_sec: options.rate,
@@ -205,25 +198,24 @@ fn measure_row(fleet: &Fleet, row: Row, options: &PoolOptions) -> anyhow::Result
             },
             seed: round,
         };
-        for ((proxy, clients), measured) in Proxy::ALL.into_iter().zip(&clients).zip(&mut measured)
+        for ((running, clients), measured) in fleet.proxies.iter().zip(&clients).zip(&mut measured)
         {
             clients.warm_up()?;
-            if proxy == Proxy::Shardway {
+            if running.proxy.is_shard() {
                 let lead_in = Load {
                     duration: LEAD_IN,
                     seed: !round,
                     ..load
                 };
-                send(fleet, proxy, clients, lead_in, false)?;
+                send(fleet, running, clients, lead_in, false)?;
             }
-            let processes = fleet.processes(proxy);
+            let processes = running.processes();
             let (connections, cpu) = (fleet.backend.connections()?, proc::cpu(&processes));
-            let latencies = send(fleet, proxy, clients, load, row.has_changes)?;
+            let successes = send(fleet, running, clients, load, row.has_changes)?;
             let cpu = proc::cpu(&processes) - cpu;
-            measured
-                .micros
-                .push(cpu.as_secs_f64() * 1e6 / latencies.len() as f64);
-            measured.latencies.extend(latencies);
+            let micros = cpu.as_secs_f64() * 1e6 / successes.len() as f64;
+            measured.micros.push(micros);
+            measured.rounds.push(successes);
             measured.backend_connections += fleet.backend.connections()? - connections - 1;
             measured.memory_mib = processes.into_iter().map(proc::proportional_mib).sum();
         }
@@ -231,19 +223,18 @@ fn measure_row(fleet: &Fleet, row: Row, options: &PoolOptions) -> anyhow::Result
     Ok(measured)
 }
 
-/// Returns the latency of each request.
 fn send(
     fleet: &Fleet,
-    proxy: Proxy,
+    running: &Running,
     clients: &Clients,
     load: Load,
     changes_endpoints: bool,
-) -> anyhow::Result<Vec<Duration>> {
+) -> anyhow::Result<Vec<Success>> {
     let results = std::thread::scope(|scope| {
         let changes = scope.spawn(|| {
             let began = Instant::now();
             while changes_endpoints && began.elapsed() < load.duration {
-                fleet.change_an_endpoint(proxy)?;
+                fleet.change_an_endpoint(running)?;
                 std::thread::sleep(ENDPOINT_CHANGE_EVERY);
             }
             Ok(())
@@ -255,53 +246,20 @@ fn send(
         results.failed == 0,
         "{} requests through {} have failed: {:#?}",
         results.failed,
-        proxy.name(),
+        running.proxy.name(),
         results.errors
     );
-    Ok(results.latencies)
+    Ok(results.successes)
 }
 
 /// The CPU of each proxy without requests.
-fn millicores(fleet: &Fleet, settle: Duration) -> [f64; 3] {
+fn millicores(fleet: &Fleet, settle: Duration) -> Vec<f64> {
     std::thread::sleep(settle);
-    let cpu = || Proxy::ALL.map(|proxy| proc::cpu(&fleet.processes(proxy)));
-    let before = cpu();
+    let cpu = |running: &Running| proc::cpu(&running.processes());
+    let before: Vec<Duration> = fleet.proxies.iter().map(cpu).collect();
     std::thread::sleep(IDLE_PERIOD);
-    let after = cpu();
-    std::array::from_fn(|at| 1000.0 * (after[at] - before[at]).div_duration_f64(IDLE_PERIOD))
-}
-
-/// Returns the ratio of the CPU.
-fn print_rows(name: &str, measured: [Measured; 3]) -> f64 {
-    let rounds = measured.each_ref().map(|of| of.micros.clone());
-    let ratio = ratios(&rounds[..1], &rounds[1..])[0];
-    print_row(
-        &format!("{name}: us of CPU for each request"),
-        rounds.map(|of| median(&of)),
-        Some(ratio),
-    );
-    print_row(
-        "- MiB of memory",
-        measured.each_ref().map(|of| of.memory_mib),
-        None,
-    );
-    let connections =
-        |of: &Measured| 1000.0 * of.backend_connections as f64 / of.latencies.len() as f64;
-    print_row(
-        "- new backend connections for 1,000 requests",
-        measured.each_ref().map(connections),
-        None,
-    );
-    print_row(
-        "- p99 of the latency, ms",
-        measured.map(|of| Quantiles::of(of.latencies).p99),
-        None,
-    );
-    ratio
-}
-
-fn print_row(name: &str, figures: [f64; 3], ratio: Option<f64>) {
-    let cells = figures.map(|figure| format!("{figure:.1}")).join(" | ");
-    let ratio = ratio.map(|ratio| format!("{ratio:.2}"));
-    println!("| {name} | {cells} | {} |", ratio.unwrap_or_default());
+    let proxies = fleet.proxies.iter().zip(before);
+    proxies
+        .map(|(running, before)| 1000.0 * (cpu(running) - before).div_duration_f64(IDLE_PERIOD))
+        .collect()
 }

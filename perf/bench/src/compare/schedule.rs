@@ -4,12 +4,12 @@ use crate::peers::Peer;
 use crate::proc::{cpu, quantile};
 use crate::verdict;
 
-/// The column of the shard as it is in a release.
-pub(super) const SHIPPED: &str = "Shardway";
-/// The column of a shard without link-time and profile-guided optimisation.
-pub(super) const RELEASE_PROFILE: &str = "Shardway, profile release";
-/// What the ratio of that shard may exceed the limit by.
-const RELEASE_PROFILE_MARGIN: f64 = 0.1;
+/// The column of the shard that `cargo install` builds.
+pub(super) const INSTALLED: &str = "Shardway";
+/// The column of the shard that `cargo xtask release` builds.
+pub(super) const PROFILE_GUIDED: &str = "Shardway, profile-guided";
+/// What the ratio of the installed shard may exceed a limit by, as long as no peer is then better.
+const INSTALLED_MARGIN: f64 = 0.1;
 
 /// How long and how often each proxy is measured.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -22,7 +22,7 @@ pub(crate) struct Schedule {
     pub(super) rounds: usize,
 }
 
-/// The highest ratios of Shardway's figure to that of the best peer.
+/// The highest ratios of the profile-guided shard's figure to that of the best peer.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     pub(super) must: f64,
@@ -32,6 +32,10 @@ pub(super) struct Limits {
 impl Limits {
     pub(super) const fn new(must: f64, goal: f64) -> Self {
         Self { must, goal }
+    }
+
+    fn must_of_installed(self) -> f64 {
+        (self.must + INSTALLED_MARGIN).min(1.0).max(self.must)
     }
 }
 
@@ -68,23 +72,23 @@ impl Schedule {
         proxies: &[Peer],
         scenarios: &[Scenario<'_>],
     ) -> anyhow::Result<()> {
-        let is_ours = |proxy: &&Peer| [SHIPPED, RELEASE_PROFILE].contains(&proxy.name);
+        let is_ours = |proxy: &&Peer| [INSTALLED, PROFILE_GUIDED].contains(&proxy.name);
         let ours = proxies.iter().take_while(is_ours).count();
         let mut head = vec![title];
         head.extend(proxies.iter().map(|proxy| proxy.name));
-        head.extend(&["ratio to the best peer", "ratio, profile release"][..ours]);
+        head.extend(&["ratio to the best peer", "ratio, profile-guided"][..ours]);
         head.extend(["must", "goal"]);
         println!("\n| {} |\n|{}", head.join(" | "), "---|".repeat(head.len()));
         let mut verdicts = Vec::new();
         for scenario in scenarios {
             let measured = self.in_turns(proxies, &scenario.measure)?;
             let ratios = ratios(&measured[..ours], &measured[ours..]);
-            let Limits { must, goal } = scenario.limits;
+            let limits = [scenario.limits.must_of_installed(), scenario.limits.must];
+            let (must, goal) = (limits[0], scenario.limits.goal);
             let figures = measured.iter().map(|rounds| median(rounds));
             let figures = figures.chain(ratios.iter().copied()).chain([must, goal]);
             let cells = Vec::from_iter(figures.map(|figure| format!("{figure:.2}")));
             println!("| {} | {} |", scenario.name, cells.join(" | "));
-            let limits = [must, must + RELEASE_PROFILE_MARGIN];
             for ((proxy, ratio), limit) in proxies.iter().zip(ratios).zip(limits) {
                 let name = format!("{}: {} / the best peer", scenario.name, proxy.name);
                 verdicts.push((name, ratio, (limit * 100.0).round() / 100.0));

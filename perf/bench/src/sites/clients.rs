@@ -66,11 +66,20 @@ pub(crate) struct Load {
 /// What the requests of a round have got.
 #[derive(Debug, Default)]
 pub(crate) struct Results {
-    /// Of each successful request, from the time at which it was due.
-    pub(crate) latencies: Vec<Duration>,
+    pub(crate) successes: Vec<Success>,
     pub(crate) failed: usize,
     /// The first failures.
     pub(crate) errors: Vec<String>,
+}
+
+/// A request that got its response.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Success {
+    /// When it was due, from the start of its round.
+    pub(crate) at: Duration,
+    /// From the time at which it was due.
+    pub(crate) latency: Duration,
+    pub(crate) has_connected: bool,
 }
 
 /// Connections to the first sites of one proxy. They stay open between rounds.
@@ -96,7 +105,8 @@ struct DueRequest {
     site: Site,
     route: usize,
     is_new_connection: bool,
-    due: Instant,
+    round_began: Instant,
+    at: Duration,
 }
 
 impl Clients {
@@ -133,7 +143,10 @@ impl Clients {
     /// Sends one request to each site, so that both sides of the proxy have a connection.
     pub(crate) fn warm_up(&self) -> anyhow::Result<()> {
         let sites = self.shared.idle.borrow().len();
-        Site::first(sites).try_for_each(|site| self.runtime.block_on(self.shared.get(site, 0)))
+        for site in Site::first(sites) {
+            self.runtime.block_on(self.shared.get(site, 0))?;
+        }
+        Ok(())
     }
 
     /// Sends one request to any site, on a connection that then ends. Returns whether the site is served; a wrong response is an error.
@@ -168,7 +181,8 @@ impl Clients {
                         site: Site::nth(draws::site(rng, sites)),
                         route: rng.random_range(0..ROUTES),
                         is_new_connection: rng.random_bool(load.new_connections),
-                        due: began + at,
+                        round_began: began,
+                        at,
                     });
                     at += draws::pause(rng, load.per_sec);
                 }
@@ -192,9 +206,9 @@ impl Clients {
 }
 
 impl Results {
-    fn add(&mut self, result: anyhow::Result<Duration>) {
+    fn add(&mut self, result: anyhow::Result<Success>) {
         match result {
-            Ok(latency) => self.latencies.push(latency),
+            Ok(success) => self.successes.push(success),
             Err(error) => {
                 self.failed += 1;
                 if self.errors.len() < ERRORS_MAX {
@@ -206,25 +220,34 @@ impl Results {
 }
 
 impl Shared {
-    async fn send_due(self: Rc<Self>, request: DueRequest) -> anyhow::Result<Duration> {
+    async fn send_due(self: Rc<Self>, request: DueRequest) -> anyhow::Result<Success> {
         if request.is_new_connection {
             self.idle.borrow_mut()[request.site.number].pop();
         }
-        self.get(request.site, request.route).await?;
-        Ok(request.due.elapsed())
+        let has_connected = self.get(request.site, request.route).await?;
+        Ok(Success {
+            at: request.at,
+            latency: (request.round_began + request.at).elapsed(),
+            has_connected,
+        })
     }
 
-    async fn get(&self, site: Site, route: usize) -> anyhow::Result<()> {
+    /// Returns whether the request has opened a connection.
+    async fn get(&self, site: Site, route: usize) -> anyhow::Result<bool> {
         let attempts = async {
+            let mut has_connected = false;
             for _ in 0..ATTEMPTS_MAX {
                 let mut sender = match self.take(site) {
                     Some(sender) => sender,
-                    None => self.connect(site).await?,
+                    None => {
+                        has_connected = true;
+                        self.connect(site).await?
+                    }
                 };
                 if let Some(response) = sender.send(site, route).await? {
                     check(site, response).await?;
                     self.keep(site, sender);
-                    return Ok(());
+                    return Ok(has_connected);
                 }
                 self.idle.borrow_mut()[site.number].clear();
             }

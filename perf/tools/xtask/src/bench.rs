@@ -6,18 +6,27 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::workspace::{
-    build_optimised, build_packages, build_variables, cargo, debug_programs, link_programs, root,
-    run, target,
+    build_optimised, build_packages, build_variables, cargo, debug_programs, root, run, target,
 };
 use crate::{build, cache, node, setup};
 
-/// Packages of the benchmarks and of the programs that they measure. Another selection has other features, and would build most crates again.
-pub(crate) const PROGRAMS: &[&str] = &["operator", "shard-proxy", "operator-cli", "perf-bench"];
+/// The flag that adds a column for the shard of a release.
+const PROFILE_GUIDED: &str = "--profile-guided";
+/// The benchmarks that can have this column.
+const WITH_SECOND_SHARD: [&str; 4] = ["grpc", "pool", "proxy", "tls"];
 
 /// Runs the benchmark that the first argument names.
-pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
-    setup::build_tools()?;
+pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
     let name = arguments.first().cloned().unwrap_or_default();
+    let adds_profile_guided = arguments.iter().any(|argument| argument == PROFILE_GUIDED);
+    arguments.retain(|argument| argument != PROFILE_GUIDED);
+    if adds_profile_guided && !WITH_SECOND_SHARD.iter().any(|known| name == *known) {
+        let names = WITH_SECOND_SHARD.join(", ");
+        return Err(format!(
+            "only these benchmarks have {PROFILE_GUIDED}: {names}"
+        ));
+    }
+    setup::build_tools()?;
     if name == "cluster" {
         let flags = ["--propagation".into(), "--release".into()];
         return crate::cluster::fault([&flags, &arguments[1..]].concat());
@@ -47,7 +56,7 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
         if name == "console" {
             node::require()?;
         }
-        let error = Command::new(build_optimised(PROGRAMS)?.join("shardway-bench"))
+        let error = Command::new(installed_programs()?.join("shardway-bench"))
             .args(arguments)
             .exec();
         return Err(format!("start shardway-bench: {error}"));
@@ -68,18 +77,8 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     if name == "policy-instructions" || name == "ingress" {
         setup::valgrind()?;
     }
-    let mut bin = build_optimised(PROGRAMS)?;
-    let (needs_shipped_shard, with_envoy) = match name.to_str() {
-        Some("grpc" | "policy-cpu" | "proxy" | "tls") => (true, true),
-        Some("change" | "http3" | "l4" | "pool" | "processors" | "propagation" | "soak") => {
-            (true, false)
-        }
-        _ => (false, false),
-    };
-    let release_shard = bin.join("shard-proxy");
-    if needs_shipped_shard {
-        bin = with_image_shard(&bin)?;
-    }
+    let bin = installed_programs()?;
+    let with_envoy = matches!(name.to_str(), Some("grpc" | "policy-cpu" | "proxy" | "tls"));
     let has_peers = arguments
         .iter()
         .any(|argument| argument.to_string_lossy().starts_with("--peers"));
@@ -88,10 +87,9 @@ pub(crate) fn start(arguments: Vec<OsString>) -> Result<(), String> {
     if with_envoy {
         command.args(envoy_flag());
     }
-    if name == "grpc" || name == "proxy" || name == "tls" {
-        // Again, with the features that `cargo install` gives it.
-        run(crate::one_build("release"))?;
-        command.arg("--release-shard").arg(release_shard);
+    if adds_profile_guided {
+        command.arg("--release-shard");
+        command.arg(profile_guided_shard(&bin)?);
     }
     if (name == "http3" || name == "pool") && !has_peers {
         command.arg("--peers");
@@ -129,7 +127,8 @@ fn gateways(arguments: &[OsString]) -> Result<(), String> {
         crate::cluster::install_node_packages()?;
         setup::packages(&[("wrk", "/usr/bin/wrk")])?;
         let envoy = setup::envoy(&cache::tools(), &setup::ENVOY_OF_ENVOY_GATEWAY)?;
-        let programs = with_image_shard(&build_optimised(PROGRAMS)?)?;
+        // The image of the operator needs its complete program, instead of the launcher of `cargo install`.
+        let programs = build_optimised(&["operator", "shard-proxy"])?;
         command.arg("--root").arg(root());
         command.arg("--envoy").arg(envoy);
         command.arg("--programs").arg(programs);
@@ -164,8 +163,16 @@ fn pingora() -> Result<PathBuf, String> {
     Ok(folder.join("release/perf-bench-pingora"))
 }
 
-/// A folder with the programs in `bin`, and the shard as it is in the image. Its cost is compared with that of other proxies' packages.
-fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
+/// Builds the programs as the README's install command does, and the harness beside them. Returns their folder.
+fn installed_programs() -> Result<PathBuf, String> {
+    eprintln!("xtask: building Shardway (release; the first build takes minutes)");
+    run(crate::one_build("release"))?;
+    // In one build, the harness would add features to the dependencies of the programs.
+    build_optimised(&["perf-bench"])
+}
+
+/// Builds the shard of a release, with the training by the programs in `bin`.
+fn profile_guided_shard(bin: &Path) -> Result<PathBuf, String> {
     let shipped = target().join("shipped");
     let mut compile =
         Command::new(build_packages(&["perf-release"], "up")?.join("shardway-release"));
@@ -174,12 +181,7 @@ fn with_image_shard(bin: &Path) -> Result<PathBuf, String> {
     compile.arg("--compile-to").arg(&shipped);
     compile.arg("--shard-trained-by").arg(bin);
     run(compile)?;
-    let programs = [
-        shipped.join("shard-proxy"),
-        bin.join("operator"),
-        bin.join("shardway-bench"),
-    ];
-    link_programs("bench", &programs)
+    Ok(shipped.join("shard-proxy"))
 }
 
 /// Builds an optimised shard, and returns the command that counts its instructions for each request. It needs [`build::programs`].

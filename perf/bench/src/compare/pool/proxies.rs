@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use super::Size;
 use crate::authority::Authority;
-use crate::compare::schedule::SHIPPED;
+use crate::compare::schedule::{INSTALLED, PROFILE_GUIDED};
 use crate::manifests::class;
 use crate::peers::{self, Peer};
 use crate::proc::{self, Process};
@@ -26,20 +26,24 @@ const ENDPOINT_BLOCK: Block = Block(100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Proxy {
-    Shardway,
+    Installed,
+    ProfileGuided,
     Haproxy,
     Nginx,
 }
 
 impl Proxy {
-    pub(super) const ALL: [Self; 3] = [Self::Shardway, Self::Haproxy, Self::Nginx];
-
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Shardway => SHIPPED,
+            Self::Installed => INSTALLED,
+            Self::ProfileGuided => PROFILE_GUIDED,
             Self::Haproxy => "HAProxy",
             Self::Nginx => "nginx",
         }
+    }
+
+    pub(super) fn is_shard(self) -> bool {
+        matches!(self, Self::Installed | Self::ProfileGuided)
     }
 
     fn block(self) -> Block {
@@ -58,20 +62,44 @@ impl Proxy {
 
 /// The running proxies. With one worker they have CPU 0, and with two they share CPU 1 with the clients and the backend.
 pub(super) struct Fleet {
-    /// In the order of [`Proxy::ALL`].
-    pub(super) peers: Vec<Peer>,
+    /// The shards, then HAProxy, then nginx.
+    pub(super) proxies: Vec<Running>,
     pub(super) backend: Backend,
-    system: System,
     authority: Authority,
     size: Size,
-    /// For each proxy.
-    endpoint_changes: [AtomicUsize; 3],
     folder: TempDir,
+}
+
+pub(super) struct Running {
+    pub(super) proxy: Proxy,
+    pub(super) peer: Peer,
+    /// Of a shard.
+    system: Option<System>,
+    endpoint_changes: AtomicUsize,
+}
+
+impl Running {
+    fn new(proxy: Proxy, peer: Peer, system: Option<System>) -> Self {
+        Self {
+            proxy,
+            peer,
+            system,
+            endpoint_changes: AtomicUsize::new(0),
+        }
+    }
+
+    pub(super) fn processes(&self) -> Vec<u32> {
+        proc::with_children(self.peer.pid)
+    }
 }
 
 impl Fleet {
     /// `programs` is the folder of the peers.
-    pub(super) fn start(size: Size, programs: Option<&Path>) -> anyhow::Result<Self> {
+    pub(super) fn start(
+        size: Size,
+        programs: Option<&Path>,
+        release_shard: Option<&Path>,
+    ) -> anyhow::Result<Self> {
         let programs = programs.unwrap_or(Path::new(""));
         for program in ["haproxy", "nginx"].map(|name| programs.join(name)) {
             peers::version(&program, "-v")
@@ -83,92 +111,51 @@ impl Fleet {
             let (certificate, key) = authority.issue(&site.host())?;
             fs::write(pem_file(folder.path(), site), certificate + &key)?;
         }
-        let system = shardway(size, &authority, &backend)?;
-        let shard = system.shards()[0];
-        proc::pin(shard, cpus(size))?;
         let start = Start {
             size,
             folder: folder.path(),
             programs,
             backend: &backend,
         };
-        let ours = Peer::of(SHIPPED, shard, String::new());
+        let mut proxies = vec![start.shard(Proxy::Installed, None, &authority)?];
+        if release_shard.is_some() {
+            proxies.push(start.shard(Proxy::ProfileGuided, release_shard, &authority)?);
+        }
+        proxies.extend([start.haproxy()?, start.nginx()?]);
         Ok(Self {
-            peers: vec![ours, start.haproxy()?, start.nginx()?],
+            proxies,
             backend,
-            system,
             authority,
             size,
-            endpoint_changes: Default::default(),
             folder,
         })
     }
 
-    pub(super) fn processes(&self, proxy: Proxy) -> Vec<u32> {
-        proc::with_children(self.peers[proxy as usize].pid)
-    }
-
-    /// The clients of each proxy.
-    pub(super) fn clients(&self, protocol: Protocol) -> anyhow::Result<Vec<Clients>> {
-        let of = |proxy: Proxy| {
-            Clients::new(proxy.block(), protocol, self.size.tenants, &self.authority)
-        };
-        Proxy::ALL.into_iter().map(of).collect()
+    pub(super) fn clients(&self, proxy: Proxy, protocol: Protocol) -> anyhow::Result<Clients> {
+        Clients::new(proxy.block(), protocol, self.size.tenants, &self.authority)
     }
 
     /// Gives the next site another endpoint.
-    pub(super) fn change_an_endpoint(&self, proxy: Proxy) -> anyhow::Result<()> {
-        let earlier = self.endpoint_changes[proxy as usize].fetch_add(1, Relaxed);
+    pub(super) fn change_an_endpoint(&self, running: &Running) -> anyhow::Result<()> {
+        let earlier = running.endpoint_changes.fetch_add(1, Relaxed);
         let tenants = self.size.tenants;
         let (site, changes) = (Site::nth(earlier % tenants), earlier / tenants + 1);
-        match proxy {
-            Proxy::Shardway => {
-                let (file, service) = site.service(&self.backend, changes);
-                self.system.write(&file, &service)
-            }
-            Proxy::Haproxy => {
-                let address = self.backend.endpoint(site, changes).ip();
-                let mut socket = UnixStream::connect(haproxy_socket(self.folder.path()))?;
-                writeln!(socket, "set server {}/s addr {address}", site.name())?;
-                let mut answer = String::new();
-                socket.read_to_string(&mut answer)?;
-                ensure!(answer.contains("changed"), "HAProxy answers {answer:?}");
-                Ok(())
-            }
-            Proxy::Nginx => Ok(()),
+        if let Some(system) = &running.system {
+            let (file, service) = site.service(&self.backend, changes);
+            system.write(&file, &service)?;
+        } else if running.proxy == Proxy::Haproxy {
+            let address = self.backend.endpoint(site, changes).ip();
+            let mut socket = UnixStream::connect(haproxy_socket(self.folder.path()))?;
+            writeln!(socket, "set server {}/s addr {address}", site.name())?;
+            let mut answer = String::new();
+            socket.read_to_string(&mut answer)?;
+            ensure!(answer.contains("changed"), "HAProxy answers {answer:?}");
         }
+        Ok(())
     }
 }
 
-fn shardway(size: Size, authority: &Authority, backend: &Backend) -> anyhow::Result<System> {
-    let mut files = vec![class()];
-    for site in Site::first(size.tenants) {
-        files.extend([
-            site.gateway(Proxy::Shardway.block(), false),
-            site.secret(authority)?,
-            site.service(backend, 0),
-            site.routes(),
-        ]);
-    }
-    let settings = Settings {
-        shard_flags: vec![format!("--workers={}", size.workers)],
-        ..Settings::default()
-    };
-    let one_of_each = system::Size {
-        operators: 1,
-        shards: 1,
-        cpu: None,
-    };
-    let system = System::start_with(&files, one_of_each, settings)?;
-    system.wait_until_served(Expected {
-        gateways: size.tenants,
-        routes: size.tenants * ROUTES,
-    })?;
-    system.wait_until_idle()?;
-    Ok(system)
-}
-
-/// What the configuration of a peer is made from.
+/// What the configuration of a proxy is made from.
 struct Start<'a> {
     size: Size,
     folder: &'a Path,
@@ -177,7 +164,48 @@ struct Start<'a> {
 }
 
 impl Start<'_> {
-    fn haproxy(&self) -> anyhow::Result<Peer> {
+    /// Without `program`, it is the shard beside the harness.
+    fn shard(
+        &self,
+        proxy: Proxy,
+        program: Option<&Path>,
+        authority: &Authority,
+    ) -> anyhow::Result<Running> {
+        let Size { tenants, workers } = self.size;
+        let mut files = vec![class()];
+        for site in Site::first(tenants) {
+            files.extend([
+                site.gateway(proxy.block(), false),
+                site.secret(authority)?,
+                site.service(self.backend, 0),
+                site.routes(),
+            ]);
+        }
+        let settings = Settings {
+            shard_flags: vec![format!("--workers={workers}")],
+            shard: program.map(Path::to_owned),
+            ..Settings::default()
+        };
+        let one_of_each = system::Size {
+            operators: 1,
+            shards: 1,
+            cpu: None,
+        };
+        let system = System::start_with(&files, one_of_each, settings)?;
+        system.wait_until_served(Expected {
+            gateways: tenants,
+            routes: tenants * ROUTES,
+        })?;
+        system.wait_until_idle()?;
+        // In a cluster, the operator has no CPU in common with the clients, whose delays would count as the shard's.
+        proc::lower_process(system.operators()[0])?;
+        let shard = system.shards()[0];
+        proc::pin(shard, cpus(self.size))?;
+        let peer = Peer::of(proxy.name(), shard, String::new());
+        Ok(Running::new(proxy, peer, Some(system)))
+    }
+
+    fn haproxy(&self) -> anyhow::Result<Running> {
         // With its defaults, HAProxy closes half of the idle backend connections every 5 s, and keeps only 20% of its descriptors for them.
         let mut config = format!(
             "global\n  nbthread {}\n  maxconn {}\n  stats socket {} level admin\n  tune.pool-low-fd-ratio 60\n  tune.pool-high-fd-ratio 70\n\
@@ -212,7 +240,7 @@ impl Start<'_> {
         self.started(Proxy::Haproxy, command, &program)
     }
 
-    fn nginx(&self) -> anyhow::Result<Peer> {
+    fn nginx(&self) -> anyhow::Result<Running> {
         let path = |end: &str| {
             self.folder
                 .join(format!("proxy.{end}"))
@@ -266,11 +294,12 @@ impl Start<'_> {
         proxy: Proxy,
         command: std::process::Command,
         program: &Path,
-    ) -> anyhow::Result<Peer> {
+    ) -> anyhow::Result<Running> {
         let process = Process::start(command, proxy.last_address(self.size))
             .with_context(|| format!("start {}", program.display()))?;
         let version = peers::version(program, "-v")?;
-        Ok(Peer::started(proxy.name(), process, "", version))
+        let peer = Peer::started(proxy.name(), process, "", version);
+        Ok(Running::new(proxy, peer, None))
     }
 }
 

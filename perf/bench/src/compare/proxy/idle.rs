@@ -1,7 +1,7 @@
 //! Memory for idle connections.
 
 use crate::compare::fleet::{Job, Options};
-use crate::compare::schedule::SHIPPED;
+use crate::compare::schedule::INSTALLED;
 use crate::http::Client;
 use crate::peers::Peer;
 use crate::proc::anonymous_mib;
@@ -22,7 +22,7 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
     for proxy in &fleet.proxies {
         let kib = memory_kib(proxy)?;
         match proxy.name {
-            SHIPPED => verdict(NAME, kib, KIB_MAX),
+            INSTALLED => verdict(NAME, kib, KIB_MAX),
             name => println!("{name}: {kib:.1} {NAME}"),
         }
     }

@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 
 use crate::compare::fleet::{Job, Options};
 use crate::compare::requests::Request;
-use crate::compare::schedule::{Limits, RELEASE_PROFILE, SHIPPED, Scenario};
+use crate::compare::schedule::{INSTALLED, Limits, PROFILE_GUIDED, Scenario};
 use crate::http::Client;
 use crate::peers::Peer;
 use crate::proc::{pin_this_process, quantile};
@@ -26,7 +26,7 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
     pin_this_process("1")?;
     let mut fleet = options.start(Job::Plain)?;
     // Slower proxies could not follow the rate.
-    let names = [&[SHIPPED, RELEASE_PROFILE][..], &PEERS].concat();
+    let names = [&[INSTALLED, PROFILE_GUIDED][..], &PEERS].concat();
     fleet.proxies.retain(|proxy| names.contains(&proxy.name));
     let seconds = options.schedule.seconds;
     let mut per_sec = u64::MAX;

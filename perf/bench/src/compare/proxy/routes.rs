@@ -4,7 +4,7 @@ use anyhow::Context;
 
 use crate::compare::fleet::Options;
 use crate::compare::requests::Request;
-use crate::compare::schedule::{SHIPPED, Schedule};
+use crate::compare::schedule::{INSTALLED, Schedule};
 use crate::manifests::{ONE_RULE, catch_all, gateway, route, service};
 use crate::peers::{BACKEND, Peer};
 use crate::system::{Expected, System};
@@ -27,7 +27,7 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
         let address = binding
             .with_context(|| format!("find the Gateway {gateway}"))?
             .public;
-        anyhow::Ok(Peer::of(SHIPPED, system.shards()[0], address.to_string()))
+        anyhow::Ok(Peer::of(INSTALLED, system.shards()[0], address.to_string()))
     };
     // The difference is small, so this takes more rounds.
     let longer = Schedule {

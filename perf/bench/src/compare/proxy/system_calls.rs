@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::compare::fleet::{Job, Options};
 use crate::compare::requests::Request;
-use crate::compare::schedule::SHIPPED;
+use crate::compare::schedule::INSTALLED;
 use crate::peers::Peer;
 use crate::system::Program;
 
@@ -28,7 +28,7 @@ pub(super) fn compare(options: &Options) -> anyhow::Result<()> {
         options.start_with_shard_flags(Job::Plain, &["--scheduler-interval-ms=3600000"])?;
     fleet
         .proxies
-        .retain(|proxy| [SHIPPED, "HAProxy", "nginx"].contains(&proxy.name));
+        .retain(|proxy| [INSTALLED, "HAProxy", "nginx"].contains(&proxy.name));
     println!("\n| {NAME} for each request | proxy | all | calls |\n|---|---|---|---|");
     for (row, request) in [
         ("GET, 1 KiB", Request::get()),

@@ -120,9 +120,10 @@ impl Path {
         let used = proc::cpu(&self.pids).saturating_sub(before);
         let (name, errors) = (self.name, &results.errors);
         ensure!(results.failed == 0, "{name}: requests failed: {errors:#?}");
-        let requests = results.latencies.len() as f64;
+        let requests = results.successes.len() as f64;
         self.micros.push(1e6 * used.as_secs_f64() / requests);
-        self.latencies.extend(results.latencies);
+        let latencies = results.successes.iter().map(|success| success.latency);
+        self.latencies.extend(latencies);
         Ok(())
     }
 
