@@ -6,33 +6,28 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::workspace::{
-    build_optimised, build_packages, build_variables, cargo, debug_programs, root, run, target,
+    build_optimised, build_packages, build_variables, cargo, debug_programs, link_programs, root,
+    run, target,
 };
 use crate::{build, cache, node, setup};
 
-/// The flag that adds a column for the shard of a release.
+/// The flag that selects the shard of `cargo xtask release`.
 const PROFILE_GUIDED: &str = "--profile-guided";
-/// The benchmarks that can have this column.
+/// The benchmarks that then measure it beside the installed shard. The others measure it instead.
 const WITH_SECOND_SHARD: [&str; 4] = ["grpc", "pool", "proxy", "tls"];
 
 /// Runs the benchmark that the first argument names.
 pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
     let name = arguments.first().cloned().unwrap_or_default();
-    let adds_profile_guided = arguments.iter().any(|argument| argument == PROFILE_GUIDED);
+    let is_profile_guided = arguments.iter().any(|argument| argument == PROFILE_GUIDED);
     arguments.retain(|argument| argument != PROFILE_GUIDED);
-    if adds_profile_guided && !WITH_SECOND_SHARD.iter().any(|known| name == *known) {
-        let names = WITH_SECOND_SHARD.join(", ");
-        return Err(format!(
-            "only these benchmarks have {PROFILE_GUIDED}: {names}"
-        ));
-    }
     setup::build_tools()?;
     if name == "cluster" {
         let flags = ["--propagation".into(), "--release".into()];
         return crate::cluster::fault([&flags, &arguments[1..]].concat());
     }
     if name == "gateways" {
-        return gateways(&arguments[1..]);
+        return gateways(&arguments[1..], is_profile_guided);
     }
     if name == "scale" && arguments.iter().any(|argument| argument == "--cluster") {
         let others = arguments[1..]
@@ -77,7 +72,13 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
     if name == "policy-instructions" || name == "ingress" {
         setup::valgrind()?;
     }
-    let bin = installed_programs()?;
+    let mut bin = installed_programs()?;
+    let mut second_shard = None;
+    if is_profile_guided && WITH_SECOND_SHARD.iter().any(|known| name == *known) {
+        second_shard = Some(profile_guided_shard(&bin)?);
+    } else if is_profile_guided {
+        bin = with_profile_guided_shard(&bin)?;
+    }
     let with_envoy = matches!(name.to_str(), Some("grpc" | "policy-cpu" | "proxy" | "tls"));
     let has_peers = arguments
         .iter()
@@ -87,9 +88,8 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
     if with_envoy {
         command.args(envoy_flag());
     }
-    if adds_profile_guided {
-        command.arg("--release-shard");
-        command.arg(profile_guided_shard(&bin)?);
+    if let Some(shard) = second_shard {
+        command.arg("--release-shard").arg(shard);
     }
     if (name == "http3" || name == "pool") && !has_peers {
         command.arg("--peers");
@@ -118,7 +118,7 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
 }
 
 /// Compares Shardway with other gateways in a cluster. Returns only on failure.
-fn gateways(arguments: &[OsString]) -> Result<(), String> {
+fn gateways(arguments: &[OsString], is_profile_guided: bool) -> Result<(), String> {
     let mut command = crate::cluster::harness_in(&build::programs()?, "shardway-gateways");
     if !arguments
         .iter()
@@ -128,7 +128,11 @@ fn gateways(arguments: &[OsString]) -> Result<(), String> {
         setup::packages(&[("wrk", "/usr/bin/wrk")])?;
         let envoy = setup::envoy(&cache::tools(), &setup::ENVOY_OF_ENVOY_GATEWAY)?;
         // The image of the operator needs its complete program, instead of the launcher of `cargo install`.
-        let programs = build_optimised(&["operator", "shard-proxy"])?;
+        let mut programs =
+            build_optimised(&["operator", "shard-proxy", "operator-cli", "perf-bench"])?;
+        if is_profile_guided {
+            programs = with_profile_guided_shard(&programs)?;
+        }
         command.arg("--root").arg(root());
         command.arg("--envoy").arg(envoy);
         command.arg("--programs").arg(programs);
@@ -169,6 +173,13 @@ fn installed_programs() -> Result<PathBuf, String> {
     run(crate::one_build("release"))?;
     // In one build, the harness would add features to the dependencies of the programs.
     build_optimised(&["perf-bench"])
+}
+
+/// A folder with the programs in `bin`, but with the shard of a release.
+fn with_profile_guided_shard(bin: &Path) -> Result<PathBuf, String> {
+    let mut programs = vec![profile_guided_shard(bin)?];
+    programs.extend(["operator", "shardway", "shardway-bench"].map(|name| bin.join(name)));
+    link_programs("bench", &programs)
 }
 
 /// Builds the shard of a release, with the training by the programs in `bin`.

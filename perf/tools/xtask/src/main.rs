@@ -132,7 +132,7 @@ enum Task {
     Fuzz(fuzz::Options),
     /// Measure: capacity, certs, change, console, curves, front, gateways, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, pool, propagation, proxy, scale, series, soak, tenants, tls, wake
     Bench {
-        /// Name of the benchmark, then its flags; --profile-guided adds the shard of a release to grpc, pool, proxy and tls
+        /// Name of the benchmark, then its flags; --profile-guided selects the shard of a release, which grpc, pool, proxy and tls measure as a further column
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
