@@ -69,10 +69,57 @@ const withoutCredentials = {
   backendRefs: [{ name: 'app', port: 80 }],
 };
 const HEALTHY = ['scanned', 'probed', 'moved', 'behind-cdn', 'one-dead'];
+/** The namespace, the object that has the problem, its cause and its fix. */
+const OUTAGES: [string, string, RegExp, RegExp][] = [
+  ['limited', 'Gateway', /got 429 \(RL\): a rate limit of the tenant/, /raise the budget in the Tenant/],
+  ['typo', 'Gateway', /got 404 \(NR\): no route has this host; for example http:..shop.test/, /check hostnames/],
+  [
+    'mutual',
+    'Gateway',
+    /connections .* failed \(tls\): the TLS handshake has failed.* tls:..shop.test.*no certificates.*from the CA in ConfigMap mutual.ca/,
+    /client certificate/,
+  ],
+  ['tcp', 'TCPRoute', /connections for tcp.app:80 .* failed \(connect_failed\)/, /listens on the targetPort/],
+  [
+    'udp',
+    'UDPRoute',
+    /connections for udp.app:80.* failed \(connect_failed\): the backend refuses the datagrams/,
+    /listens on the targetPort/,
+  ],
+  ['slow', 'HTTPRoute', /slower than the objective of 500 ms; the slowest backend is slow.app:80/, /why the backend is slow/],
+  ['rewritten', 'HTTPRoute', /got 404: the backend itself has refused the request/, /the path that the backend gets/],
+  ['one-bad', 'HTTPRoute', /for one-bad.app:80 .* got 500: the backend itself has answered with an error/, /read the log of the backend/],
+  ['grpc', 'GRPCRoute', /got gRPC status 14 UNAVAILABLE: the backend itself has answered with an error/, /read the log of the backend/],
+  ['misnamed', 'HTTPRoute', /no certificate of its listener is for shop.test \(but for other.test\)/, /add a certificate for this host/],
+  ['expired', 'HTTPRoute', /its certificate has expired/, /renew the certificate/],
+  ['late', 'HTTPRoute', /504 \(UT\).*has given up after .*; the route sets timeouts.request 50 ms/, /raise the timeouts/],
+  ['all-dead', 'HTTPRoute', /the newest error: connection refused.*127.0.0.1:13.*127.0.0.1:9/, /listens on the targetPort/],
+  ['keyed', 'HTTPRoute', /an API key that the Secret does not have.*apiKey of the policy: keys in/, /send a key from the Secret/],
+  ['keyless', 'HTTPRoute', /no credentials in the place where the policy expects them/, /send a key from the Secret/],
+  ['guarded', 'HTTPRoute', /the Secret does not have this user/, /add the user/],
+  ['signed', 'HTTPRoute', /the newest error: the issuer is unknown/, /correct the issuer/],
+  ['unchained', 'Gateway', /no intermediate certificate, only the leaf from CN=Issuer/, /append the intermediate certificates/],
+  ['modern', 'Gateway', /the client speaks at most TLS 1.2, but the ClientPolicy requires TLS 1.3/, /support the TLS versions/],
+  ['cookies', 'HTTPRoute', /its response headers are too large/, /correct the response/],
+  ['only-h2', 'HTTPRoute', /it speaks only HTTP.2, so the port of its Service needs appProtocol/, /protocol of the port/],
+  ['only-tls', 'HTTPRoute', /it expects TLS, so its Service needs a BackendTLSPolicy/, /protocol of the port/],
+  ['stripped', 'HTTPRoute', /got 401: .* a filter of the route removes the header authorization/, /after the filters/],
+  ['no-http', 'HTTPRoute', /its answer is not HTTP/, /check its targetPort/],
+  ['large-head', 'Gateway', /got 431 \(HTL\).*for example http:..shop.test/, /smaller cookies/],
+  ['only-get', 'Gateway', /no rule matches; for example DELETE http:..shop.test/, /similar rules/],
+  ['dead-end', 'HTTPRoute', /redirects to port 8443 of the same host, on which its Gateway has no listener/, /add a listener/],
+  ['throttled', 'HTTPRoute', /429 \(RLP\).*rateLimits of the policy: .*1/, /raise the rate/],
+  ['verified', 'HTTPRoute', /BackendTLSPolicy verified.app expects TLS with a certificate for app.test/, /this port speaks TLS/],
+  ['looping', 'HTTPRoute', /on the listener https the redirect leads back to the same rule/, /with sectionName/],
+  ['redirecting', 'HTTPRoute', /the backend redirecting.app:80 has redirected \d+ of \d+ requests/, /X-Forwarded-Proto/],
+];
+
+/** A busy machine makes backends slow, which would be a further incident. The Tenant `limited` has its own settings. */
+const PATIENT = ['calm', ...HEALTHY, ...OUTAGES.map(([name]) => name)].filter((name) => !['slow', 'limited'].includes(name));
+
 const up = await startUp({
   'outages.yaml': documents(
-    // A busy machine makes backends slow.
-    ...['calm', ...HEALTHY].map((name) => tenant(name, name, { objectives: { latencyMilliseconds: 30_000 } })),
+    ...PATIENT.map((name) => tenant(name, name, { objectives: { latencyMilliseconds: 30_000 } })),
     ...plain('calm'),
     ...secure('scanned', 'shop.test', 90),
     ...secure('misnamed', 'other.test', 90),
@@ -249,51 +296,6 @@ after(
 
 const health = (path: string) => up.get<Health>(`/health/${path}`);
 const incidents = async (query: string) => (await up.get<Page<Incident>>(`/incidents?${query}`)).items;
-
-/** The namespace, the object that has the problem, its cause and its fix. */
-const OUTAGES: [string, string, RegExp, RegExp][] = [
-  ['limited', 'Gateway', /got 429 \(RL\): a rate limit of the tenant/, /raise the budget in the Tenant/],
-  ['typo', 'Gateway', /got 404 \(NR\): no route has this host; for example http:..shop.test/, /check hostnames/],
-  [
-    'mutual',
-    'Gateway',
-    /connections .* failed \(tls\): the TLS handshake has failed.* tls:..shop.test.*no certificates.*from the CA in ConfigMap mutual.ca/,
-    /client certificate/,
-  ],
-  ['tcp', 'TCPRoute', /connections for tcp.app:80 .* failed \(connect_failed\)/, /listens on the targetPort/],
-  [
-    'udp',
-    'UDPRoute',
-    /connections for udp.app:80.* failed \(connect_failed\): the backend refuses the datagrams/,
-    /listens on the targetPort/,
-  ],
-  ['slow', 'HTTPRoute', /slower than the objective of 500 ms; the slowest backend is slow.app:80/, /why the backend is slow/],
-  ['rewritten', 'HTTPRoute', /got 404: the backend itself has refused the request/, /the path that the backend gets/],
-  ['one-bad', 'HTTPRoute', /for one-bad.app:80 .* got 500: the backend itself has answered with an error/, /read the log of the backend/],
-  ['grpc', 'GRPCRoute', /got gRPC status 14 UNAVAILABLE: the backend itself has answered with an error/, /read the log of the backend/],
-  ['misnamed', 'HTTPRoute', /no certificate of its listener is for shop.test \(but for other.test\)/, /add a certificate for this host/],
-  ['expired', 'HTTPRoute', /its certificate has expired/, /renew the certificate/],
-  ['late', 'HTTPRoute', /504 \(UT\).*has given up after .*; the route sets timeouts.request 50 ms/, /raise the timeouts/],
-  ['all-dead', 'HTTPRoute', /the newest error: connection refused.*127.0.0.1:13.*127.0.0.1:9/, /listens on the targetPort/],
-  ['keyed', 'HTTPRoute', /an API key that the Secret does not have.*apiKey of the policy: keys in/, /send a key from the Secret/],
-  ['keyless', 'HTTPRoute', /no credentials in the place where the policy expects them/, /send a key from the Secret/],
-  ['guarded', 'HTTPRoute', /the Secret does not have this user/, /add the user/],
-  ['signed', 'HTTPRoute', /the newest error: the issuer is unknown/, /correct the issuer/],
-  ['unchained', 'Gateway', /no intermediate certificate, only the leaf from CN=Issuer/, /append the intermediate certificates/],
-  ['modern', 'Gateway', /the client speaks at most TLS 1.2, but the ClientPolicy requires TLS 1.3/, /support the TLS versions/],
-  ['cookies', 'HTTPRoute', /its response headers are too large/, /correct the response/],
-  ['only-h2', 'HTTPRoute', /it speaks only HTTP.2, so the port of its Service needs appProtocol/, /protocol of the port/],
-  ['only-tls', 'HTTPRoute', /it expects TLS, so its Service needs a BackendTLSPolicy/, /protocol of the port/],
-  ['stripped', 'HTTPRoute', /got 401: .* a filter of the route removes the header authorization/, /after the filters/],
-  ['no-http', 'HTTPRoute', /its answer is not HTTP/, /check its targetPort/],
-  ['large-head', 'Gateway', /got 431 \(HTL\).*for example http:..shop.test/, /smaller cookies/],
-  ['only-get', 'Gateway', /no rule matches; for example DELETE http:..shop.test/, /similar rules/],
-  ['dead-end', 'HTTPRoute', /redirects to port 8443 of the same host, on which its Gateway has no listener/, /add a listener/],
-  ['throttled', 'HTTPRoute', /429 \(RLP\).*rateLimits of the policy: .*1/, /raise the rate/],
-  ['verified', 'HTTPRoute', /BackendTLSPolicy verified.app expects TLS with a certificate for app.test/, /this port speaks TLS/],
-  ['looping', 'HTTPRoute', /on the listener https the redirect leads back to the same rule/, /with sectionName/],
-  ['redirecting', 'HTTPRoute', /the backend redirecting.app:80 has redirected \d+ of \d+ requests/, /X-Forwarded-Proto/],
-];
 
 for (const [namespace, kind, cause, fix] of OUTAGES) {
   test(`the outage in ${namespace} is an incident, and its object is not healthy in any view`, async (t) => {
