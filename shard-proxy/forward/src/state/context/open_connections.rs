@@ -5,6 +5,7 @@ mod relief;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
 use std::rc::Rc;
@@ -90,7 +91,7 @@ pub(crate) struct OpenConnections {
     all: RefCell<Vec<Rc<ConnectionState>>>,
     /// Number of connections of each client network. Bounded by the number of connections.
     clients: RefCell<HashMap<IpAddr, usize>>,
-    balanced: Cell<Instant>,
+    next_balance: Cell<Instant>,
 }
 
 impl Default for OpenConnections {
@@ -98,7 +99,7 @@ impl Default for OpenConnections {
         Self {
             all: RefCell::default(),
             clients: RefCell::default(),
-            balanced: Cell::new(Instant::now()),
+            next_balance: Cell::new(Instant::now() + BALANCE_PAUSE),
         }
     }
 }
@@ -184,10 +185,10 @@ impl Drop for OpenConnection {
         }
         let client = client_network(state.peer.ip());
         let mut clients = open.clients.borrow_mut();
-        if let Some(count) = clients.get_mut(&client) {
-            *count -= 1;
-            if *count == 0 {
-                clients.remove(&client);
+        if let Entry::Occupied(mut count) = clients.entry(client) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
             }
         }
         state.seat.borrow().release(&worker.shares);
@@ -321,10 +322,11 @@ impl OpenConnections {
     /// Closes connections of tenants that exceed their share: idle ones first, then, if hardly any connection is free, those
     /// whose last request ended longest ago. Does nothing if it was called a moment ago.
     pub(crate) fn balance(&self, worker: &Worker) {
-        if self.balanced.get().elapsed() < BALANCE_PAUSE {
+        let now = Instant::now();
+        if now < self.next_balance.get() {
             return;
         }
-        self.balanced.set(Instant::now());
+        self.next_balance.set(now + BALANCE_PAUSE);
         let Some(level) = worker.shares.level() else {
             return;
         };
