@@ -161,7 +161,7 @@ fn measure(fleet: &Fleet, size: Size, options: &PoolOptions) -> anyhow::Result<(
     verdicts.extend(at_rest("before the traffic", SETTLE));
     for row in options.rows(size) {
         let measured = measure_row(fleet, row, options)?;
-        let ratios = table.print_rows(row.name, &measured);
+        let ratios = table.print_rows(row, &measured);
         stalls.push(table.stalls(row.name, &measured));
         if tenants >= MAIN.tenants && workers == MAIN.workers {
             let name = format!("{}: CPU of Shardway / the best peer", row.name);

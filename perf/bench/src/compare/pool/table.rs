@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use super::Row;
 use super::proxies::Proxy;
 use crate::compare::schedule::{median, ratios};
 use crate::series::Quantiles;
@@ -87,7 +88,7 @@ impl Table {
         println!("| {name} | {} | {} |", cells.join(" | "), ratios.join("; "));
     }
 
-    pub(super) fn print_rows(&self, name: &str, measured: &[Measured]) -> Ratios {
+    pub(super) fn print_rows(&self, row: Row, measured: &[Measured]) -> Ratios {
         let shards = self.proxies.iter().filter(|proxy| proxy.is_shard()).count();
         let nginx = self.proxies.len() - 1;
         // `peers` is the first column among which the ratio takes the best one.
@@ -95,13 +96,10 @@ impl Table {
             let rounds: Vec<Vec<f64>> = measured.iter().map(of).collect();
             let medians: Vec<f64> = rounds.iter().map(|figures| median(figures)).collect();
             let ratios = ratios(&rounds[..shards], &rounds[peers..]);
-            // A steady row can have no new connection.
-            if !medians[0].is_nan() {
-                self.print_row(name, &medians, &ratios);
-            }
+            self.print_row(name, &medians, &ratios);
             ratios[0]
         };
-        let title = format!("{name}: us of CPU for each request, to the best peer");
+        let title = format!("{}: us of CPU for each request, to the best peer", row.name);
         let cpu = print_medians(&title, shards, &|proxy| proxy.micros.clone());
         let memory: Vec<f64> = measured.iter().map(|proxy| proxy.memory_mib).collect();
         self.print_row("- MiB of memory", &memory, &[]);
@@ -118,12 +116,14 @@ impl Table {
         let p99 = print_medians("- p99 of the latency in ms, to nginx", nginx, &|proxy| {
             proxy.p99s(|_| true)
         });
-        print_medians("- the same on reused connections", nginx, &|proxy| {
-            proxy.p99s(|success| !success.has_connected)
-        });
-        print_medians("- the same on new connections", nginx, &|proxy| {
-            proxy.p99s(|success| success.has_connected)
-        });
+        if row.has_changes {
+            print_medians("- the same on reused connections", nginx, &|proxy| {
+                proxy.p99s(|success| !success.has_connected)
+            });
+            print_medians("- the same on new connections", nginx, &|proxy| {
+                proxy.p99s(|success| success.has_connected)
+            });
+        }
         Ratios { cpu, p99 }
     }
 
