@@ -207,3 +207,28 @@ fn over_http2(
         response.await.unwrap().status()
     })
 }
+
+#[test]
+fn a_body_without_its_declared_coding_is_delivered_and_counted() {
+    let page = "HTTP/1.1 200 OK\r\ncontent-length: 20\r\n\r\n<p>a plain page</p>\n";
+    let declaring = |name| {
+        let changes = HeaderChanges {
+            set: vec![pair("content-encoding", name)],
+            ..HeaderChanges::default()
+        };
+        let filters = vec![Filter::ResponseHeaders(changes)];
+        rule(&format!("/{name}"), &[("a", 1)], filters)
+    };
+    let backend = Scripted::answering(page);
+    let shard = Shard::with(["identity", "gzip", "br"].map(declaring).into(), |_| {});
+    shard.backend("a", BackendProtocol::Http1, &[backend.address]);
+    let mut client = shard.connect();
+    for path in ["/identity", "/gzip", "/br"] {
+        let response = client.get(path);
+        assert_eq!(status(&response), 200, "{response}");
+        assert!(response.ends_with("<p>a plain page</p>\n"), "{response}");
+    }
+    // The shard has counted each earlier request of the connection.
+    client.get("/identity");
+    assert_eq!(shard.counter(names::REQUEST_FAILURES, "WCE"), 2);
+}

@@ -4,6 +4,7 @@
 
 mod cause;
 mod connection_cause;
+pub mod content_coding;
 pub mod filters;
 pub mod header_change;
 pub mod headers;

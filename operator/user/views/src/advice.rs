@@ -46,6 +46,8 @@ pub(crate) enum ErrorKind {
     PortAdmission,
     /// Only the platform team can remove its cause.
     Platform(Runbook),
+    /// A response that no client can use. A filter can have caused that as well as the backend.
+    Content,
     Other,
 }
 
@@ -54,7 +56,7 @@ impl ErrorKind {
     pub(crate) fn blocks_routes(self) -> bool {
         match self {
             Self::Handshake | Self::Admission | Self::PortAdmission | Self::Platform(_) => true,
-            Self::Unrouted | Self::Other => false,
+            Self::Unrouted | Self::Content | Self::Other => false,
         }
     }
 }
@@ -165,6 +167,7 @@ fn of_request(cause: Cause, outcome: &Outcome) -> Advice {
         }
         Cause::OverBudget | Cause::ListenerClosed => ErrorKind::Admission,
         Cause::NoShard => ErrorKind::Platform(Runbook::ShardMissing),
+        Cause::WrongCoding => ErrorKind::Content,
         _ => ErrorKind::Other,
     };
     Advice {
@@ -422,6 +425,10 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
         Cause::UpstreamTruncated => (
             "the backend has closed the connection within its response",
             "read the log of the backend",
+        ),
+        Cause::WrongCoding => (
+            "the header Content-Encoding names a compression that the body does not have, so clients cannot read it",
+            "remove Content-Encoding from the filter or the policy that sets it, or correct the backend. To compress responses, use compression in a TrafficPolicy",
         ),
         Cause::UpstreamLimit => (
             "a response has reached a limit of the HTTP/2 connection to the backend",

@@ -332,8 +332,13 @@ fn of_error(
                 .unwrap_or_else(|| group(subject, error, refusing_policy)),
         },
         kind: advice.kind,
-        failing_backend: outcome.backend.clone().filter(|_| outcome.is_failure),
+        failing_backend: failing_backend(error).cloned(),
     }
+}
+
+fn failing_backend<'e>(error: &FrequentError<'e>) -> Option<&'e BackendKey> {
+    let is_blamed = error.outcome.is_failure && error.advice.kind != ErrorKind::Content;
+    error.outcome.backend.as_ref().filter(|_| is_blamed)
 }
 
 /// Such as "requests" and "got 503 (UF)".
@@ -361,18 +366,18 @@ fn group(subject: &Subject, error: &FrequentError<'_>, policy: Option<&ObjectKey
     } else {
         Runbook::UndoChange
     };
-    match (error.advice.kind, &outcome.backend, policy) {
+    match (error.advice.kind, failing_backend(error), policy) {
         (ErrorKind::Platform(runbook), ..) => {
             ProblemCause::of_platform(text, sentence(text), runbook)
         }
         (_, _, Some(policy)) => {
             ProblemCause::of_tenant(format!("{text} {policy}"), sentence(text), runbook)
         }
-        (_, Some(backend), None) if outcome.is_failure => {
+        (_, Some(backend), None) => {
             let title = format!("The backend {backend} fails");
             ProblemCause::of_tenant(title.clone(), title, runbook)
         }
-        (_, _, None) => {
+        (_, None, None) => {
             let id = format!("{text} {}", subject.namespace());
             ProblemCause::of_tenant(id, sentence(text), runbook)
         }

@@ -14,6 +14,7 @@ use http::{HeaderMap, StatusCode};
 use shard_proxy_table::Rule;
 use shard_proxy_table::head::request::Parts;
 use shard_proxy_table::head::{AsValue, Headers};
+use shard_proxy_table::message::content_coding::DeclaredCoding;
 use shard_proxy_table::step::{Permit, ResponseHooks};
 
 use crate::base::cause::Cause;
@@ -43,6 +44,8 @@ pub(crate) struct RequestRecord {
     pub(crate) status: Option<StatusCode>,
     pub(crate) cause: Option<Cause>,
     bytes_sent: u64,
+    /// What the head of the response says about its body, until the first bytes were compared.
+    declared_coding: Option<DeclaredCoding>,
     /// For the response, if the socket is shared with the streams of other tenants.
     pub(crate) throttle: Throttle,
     /// Whether the request is a gRPC call. If the proxy ends it, `status` is the HTTP status that other requests get, although the client
@@ -156,6 +159,7 @@ impl RequestRecord {
             status: None,
             cause: None,
             bytes_sent: 0,
+            declared_coding: None,
             throttle: Throttle::default(),
             is_grpc,
             grpc_status: None,
@@ -212,6 +216,18 @@ impl RequestRecord {
         self.throttle.passed(bytes);
     }
 
+    /// Notes a body that does not have its declared coding. Call it before [`Self::count_sent`].
+    #[inline]
+    pub(crate) fn check_coding(&mut self, data: &[u8]) {
+        if let Some(coding) = self.declared_coding {
+            self.declared_coding = None;
+            // Earlier bytes can have passed through a pipe.
+            if self.bytes_sent == 0 && coding.is_refuted_by(data) {
+                self.cause.get_or_insert(Cause::WrongCoding);
+            }
+        }
+    }
+
     /// The request now waits for its backend.
     #[inline]
     pub(crate) fn sending(&mut self) {
@@ -233,6 +249,7 @@ impl RequestRecord {
     pub(crate) fn responding(&mut self, status: StatusCode, headers: &Headers) {
         let now = Instant::now();
         self.status = Some(status);
+        self.declared_coding = DeclaredCoding::of_response(status, headers);
         self.set_latency(now);
         if let Some(timing) = &mut self.timing {
             let wait = self.connection.queue.take_wait();

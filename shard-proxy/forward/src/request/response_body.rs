@@ -269,6 +269,7 @@ impl Body for ResponseBody {
         match &frame {
             Poll::Ready(Some(Ok(frame))) => {
                 if let (Some(record), Some(data)) = (&mut this.record, frame.data_ref()) {
+                    record.check_coding(data);
                     record.count_sent(data.remaining());
                 }
                 if let (Some(stream), Some(data)) = (&this.stream, frame.data_ref()) {

@@ -51,6 +51,7 @@ impl Fault {
                 | Cause::AddressRefused
                 | Cause::UpstreamCertificate
                 | Cause::BuffersFull
+                | Cause::WrongCoding
                 | Cause::Resolving,
             ) => Some(Self::Configuration),
             Some(

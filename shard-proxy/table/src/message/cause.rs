@@ -158,6 +158,8 @@ causes! {
     CallDeadline = "DE", GATEWAY_TIMEOUT, "the deadline of the client has passed\n";
     /// The endpoint ended the connection within its response's body.
     UpstreamTruncated = "UR", BAD_GATEWAY, "";
+    /// The body does not have the coding that `Content-Encoding` declares. The client gets it unchanged.
+    WrongCoding = "WCE", BAD_GATEWAY, "";
     /// The shard closed its HTTP/2 connection to the endpoint at one of its own limits.
     UpstreamLimit = "UHL", BAD_GATEWAY, "this gateway closed its HTTP/2 connection to the backend because of a limit\n";
     /// The shard closed the client's connection: at the end of a drain or a move, or for lack of memory.

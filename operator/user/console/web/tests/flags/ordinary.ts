@@ -174,6 +174,13 @@ const up = await startUp(
       ...verified('uth', await tcpBackend((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))),
       ...served('uc', await tcpBackend((socket) => socket.end())),
       ...served('upe', await tcpBackend((socket) => socket.end('this is not HTTP\r\n\r\n'))),
+      route(
+        'wce',
+        'app',
+        rule({
+          filters: [{ type: 'ResponseHeaderModifier', responseHeaderModifier: { set: [{ name: 'Content-Encoding', value: 'gzip' }] } }],
+        }),
+      ),
       ...served('ur', await tcpBackend((socket) => socket.end('HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nshort'))),
       ...served('dc', silent),
       ...servedByHttp2('urc', await resetting(constants.NGHTTP2_CANCEL)),
@@ -365,6 +372,7 @@ const cases: Case[] = [
   ofRoute('UC', 'before its response'),
   ofRoute('UPE', 'is malformed'),
   ofRoute('UR', 'within its response'),
+  ofRoute('WCE', 'a compression that the body does not have'),
   ofRoute('URC', 'has cancelled the HTTP/2 stream'),
   ofRoute('URO', 'because it is overloaded'),
   ofRoute('URS', 'has reset the HTTP/2 stream'),
