@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, RouteKey, ShardId};
+use api_compact::{RecentValues, SortedMap, SortedSet};
 use operator_distribute::progress::{GatewayProgress, RolloutProgress};
 use operator_distribute::{Confirmations, RolloutReport};
 
@@ -64,8 +65,8 @@ pub(crate) struct Update {
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     rollout: RolloutProgress<Waiting>,
-    routes: BTreeMap<(RouteKey, GatewayKey), Carried>,
-    routes_of: BTreeMap<GatewayKey, BTreeSet<RouteKey>>,
+    routes: SortedMap<(RouteKey, GatewayKey), Carried>,
+    routes_of: SortedMap<GatewayKey, SortedSet<RouteKey>>,
     /// Only for the tables with such shards.
     contacts: BTreeMap<GatewayKey, Contact>,
 }
@@ -218,14 +219,15 @@ impl Progress {
         served: &Served,
         routes: &BTreeSet<RouteKey>,
     ) {
-        let shared = Arc::new(served.clone());
+        let (shared, mut recent) = (Arc::new(served.clone()), RecentValues::default());
         for route in routes {
             let carried = self.routes.get_mut(&(route.clone(), gateway.clone()));
             if let Some(carried) = carried.filter(|carried| carried.revision <= revision) {
                 let known = carried.served.get_or_insert_with(|| Arc::clone(&shared));
                 let shards = known.shards.updated(&served.shards);
                 if shards != known.shards {
-                    Arc::make_mut(known).shards = shards;
+                    let took = known.took;
+                    *known = recent.share(Served { shards, took }, |served| served.took);
                 }
             }
         }

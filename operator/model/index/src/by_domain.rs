@@ -1,16 +1,17 @@
 //! A map from hostnames to objects that can be searched by domain.
 
-use std::collections::BTreeSet;
 use std::ops::Bound;
+
+use api_compact::SortedSet;
 
 /// Objects by their hostnames. The labels are reversed, so the names of a domain are neighbours.
 /// `None` sorts first, and only begins a range.
 #[derive(Debug)]
-pub(crate) struct ByDomain<K>(BTreeSet<(Box<str>, Option<K>)>);
+pub(crate) struct ByDomain<K>(SortedSet<(Box<str>, Option<K>)>);
 
 impl<K> Default for ByDomain<K> {
     fn default() -> Self {
-        Self(BTreeSet::new())
+        Self(SortedSet::new())
     }
 }
 

@@ -83,6 +83,7 @@ use std::sync::Arc;
 use api::{
     CertificateKey, GatewayKey, Kind, ListenerSetKey, ObjectKey, PoolKey, RouteKey, RouteKind,
 };
+use api_compact::SortedMap;
 use api_snapshot::Level;
 use operator_objects::spec::{
     ConfigMap, Crd, EndpointSlice, Gateway, GatewayClass, ListenerSet, Namespace, ReferenceGrant,
@@ -100,7 +101,7 @@ pub struct Index {
     classes: BTreeMap<String, Arc<GatewayClass>>,
     gateways: BTreeMap<GatewayKey, Arc<Gateway>>,
     listener_sets: BTreeMap<ListenerSetKey, Arc<ListenerSet>>,
-    routes: BTreeMap<RouteKey, Arc<IndexedRoute>>,
+    routes: SortedMap<RouteKey, Arc<IndexedRoute>>,
     recent_routes: routes::RecentRoutes,
     fallbacks: Fallbacks,
     /// Number of routes of each kind.

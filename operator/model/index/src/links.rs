@@ -1,8 +1,9 @@
 //! Reverse references: from an object to the objects that refer to it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api::{CertificateKey, GatewayKey, ListenerSetKey, ObjectKey, RouteKey};
+use api_compact::{SortedMap, SortedSet};
 
 use crate::authorizers::AuthorizerUsers;
 use crate::by_domain::ByDomain;
@@ -11,69 +12,11 @@ use crate::{Parent, ServiceKey};
 
 /// A map with several values for each key.
 #[derive(Debug)]
-pub struct Multimap<K, V>(BTreeMap<K, Set<V>>);
-
-/// Most keys have one value. A list then needs a tenth of a tree's memory.
-#[derive(Debug)]
-enum Set<V> {
-    /// Sorted, at most [`LIST_MAX`].
-    List(Vec<V>),
-    Tree(BTreeSet<V>),
-}
-
-const LIST_MAX: usize = 16;
-
-impl<V: Ord> Set<V> {
-    fn insert(&mut self, value: V) {
-        match self {
-            Self::List(list) => {
-                if let Err(at) = list.binary_search(&value) {
-                    list.reserve_exact(1);
-                    list.insert(at, value);
-                }
-                if list.len() > LIST_MAX {
-                    *self = Self::Tree(std::mem::take(list).into_iter().collect());
-                }
-            }
-            Self::Tree(tree) => {
-                tree.insert(value);
-            }
-        }
-    }
-
-    fn remove(&mut self, value: &V) {
-        match self {
-            Self::List(list) => {
-                if let Ok(at) = list.binary_search(value) {
-                    list.remove(at);
-                }
-            }
-            // It stays a tree, because it will probably grow again.
-            Self::Tree(tree) => {
-                tree.remove(value);
-            }
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        match self {
-            Self::List(list) => list.is_empty(),
-            Self::Tree(tree) => tree.is_empty(),
-        }
-    }
-
-    fn iter(&self) -> impl Iterator<Item = &V> {
-        let (list, tree) = match self {
-            Self::List(list) => (Some(list.iter()), None),
-            Self::Tree(tree) => (None, Some(tree.iter())),
-        };
-        list.into_iter().flatten().chain(tree.into_iter().flatten())
-    }
-}
+pub struct Multimap<K, V>(SortedMap<K, SortedSet<V>>);
 
 impl<K, V> Default for Multimap<K, V> {
     fn default() -> Self {
-        Self(BTreeMap::new())
+        Self(SortedMap::new())
     }
 }
 
@@ -84,7 +27,7 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
         K: std::borrow::Borrow<Q>,
         Q: Ord + ?Sized,
     {
-        self.0.get(key).into_iter().flat_map(Set::iter)
+        self.0.get(key).into_iter().flatten()
     }
 
     /// The values of a key that are not below `first`, in order.
@@ -93,12 +36,8 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
         key: &K,
         first: &V,
     ) -> impl Iterator<Item = &'s V> + use<'s, K, V> {
-        let (list, tree) = match self.0.get(key) {
-            Some(Set::List(list)) => (&list[list.partition_point(|value| value < first)..], None),
-            Some(Set::Tree(tree)) => (&[][..], Some(tree.range(first..))),
-            None => (&[][..], None),
-        };
-        list.iter().chain(tree.into_iter().flatten())
+        let values = self.0.get(key).map(|values| values.range(first..));
+        values.into_iter().flatten()
     }
 
     /// Whether no key has a value.
@@ -107,16 +46,11 @@ impl<K: Ord + Clone, V: Ord + Clone> Multimap<K, V> {
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
-        self.0.values().flat_map(Set::iter)
+        self.0.values().flatten()
     }
 
     pub(crate) fn insert(&mut self, key: &K, value: &V) {
-        match self.0.get_mut(key) {
-            Some(values) => values.insert(value.clone()),
-            None => {
-                self.0.insert(key.clone(), Set::List(vec![value.clone()]));
-            }
-        }
+        self.0.entry(key.clone()).or_default().insert(value.clone());
     }
 
     pub(crate) fn remove(&mut self, key: &K, value: &V) {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, Kind, ObjectKey};
+use api_compact::{SortedMap, SortedSet};
 use serde_json::Value;
 
 use crate::defect::{Defect, defects, replaced_restrictions};
@@ -25,7 +26,7 @@ pub struct Change {
 #[derive(Debug, Default)]
 pub struct Statuses {
     /// Compressed JSON. A [`Value`] needs fifty times as much memory.
-    current: BTreeMap<ObjectKey, Box<[u8]>>,
+    current: SortedMap<ObjectKey, Box<[u8]>>,
     /// The defects in `current`, so that a scrape does not read all statuses.
     failing: BTreeMap<ObjectKey, Vec<Defect>>,
     /// The same for [`replaced_restrictions`].
@@ -34,7 +35,7 @@ pub struct Statuses {
     /// Unsaved statuses that [`Statuses::take_shortlist`] has left. Later changes overtake them.
     backlog: BTreeSet<ObjectKey>,
     /// Gateways and ListenerSets whose status was set since the start. An older `Programmed` may no longer be true.
-    set_gateways: BTreeSet<ObjectKey>,
+    set_gateways: SortedSet<ObjectKey>,
     /// What is written in place of a removal. Bound: the objects that exist.
     withdrawals: BTreeMap<ObjectKey, Value>,
 }
@@ -51,7 +52,7 @@ impl Statuses {
 
     /// Merges restored statuses, which have no unsaved changes.
     pub(crate) fn append(&mut self, mut other: Self) {
-        self.current.append(&mut other.current);
+        self.current.extend(other.current);
         self.failing.append(&mut other.failing);
         self.replaced.append(&mut other.replaced);
     }

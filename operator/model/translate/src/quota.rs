@@ -13,6 +13,7 @@ use api::condition::Reason;
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, RouteKey, TenantId, Timestamp,
 };
+use api_compact::SortedMap;
 use api_pool::Counts;
 use operator_index::host_names::host_id;
 use operator_index::{Index, Multimap, Parent};
@@ -33,7 +34,7 @@ pub enum QuotaObject {
 }
 
 /// The admitted listeners of an object, each with its number of certificates. Empty for a route.
-pub type AdmittedListeners = BTreeMap<ListenerKey, i32>;
+pub type AdmittedListeners = SortedMap<ListenerKey, i32>;
 
 /// What an admitted object takes from a quota.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +54,7 @@ impl Room {
 /// The admitted objects, and those that wait for room. Bound: one entry for each Gateway, ListenerSet and route.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
-    admitted: BTreeMap<QuotaObject, Room>,
+    admitted: SortedMap<QuotaObject, Room>,
     /// The admitted hosts of Ingresses, by their [`host_id`].
     hosts: Multimap<String, GatewayKey>,
     /// Admitted objects that cannot be translated, but whose committed entries stay. They keep their room.

@@ -34,6 +34,7 @@ use api::{
     BackendKey, CertificateKey, GatewayKey, ListenerKey, ListenerOwner, ListenerSetKey, ObjectKey,
     RouteKey, Timestamp, TrustBundleKey,
 };
+use api_compact::{RecentValues, SortedMap};
 use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::{Dirty, Index, Parent};
@@ -78,14 +79,14 @@ use crate::unowned_names::UnownedNames;
 pub struct Translation {
     settings: Settings,
     classes: BTreeMap<String, ClassStatus>,
-    /// The values of the large maps are boxed, because a tree that is filled in order stays half empty.
-    gateways: BTreeMap<GatewayKey, Box<TranslatedGateway>>,
+    gateways: SortedMap<GatewayKey, Box<TranslatedGateway>>,
     /// What the shards serve, from [`Translation::restore_served`] until all Gateways are translated
     /// by [`Translation::update_without_entries`]. Updates of a few objects can come first.
     committed_gateways: Option<BTreeMap<GatewayKey, crate::ServedAs>>,
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
-    routes: BTreeMap<RouteKey, Box<TranslatedRoute>>,
+    routes: SortedMap<RouteKey, TranslatedRoute>,
+    recent_parents: RecentValues<RouteParents>,
     /// The routes whose status has no parent.
     routes_without_parent: BTreeSet<RouteKey>,
     /// The routes with rules that cannot be served, each with whether a policy above it closes these.
@@ -143,11 +144,11 @@ pub struct Translation {
 struct TranslatedGateway {
     output: GatewayOutput,
     sets: ListenerSets,
-    rules: BTreeMap<RouteKey, EncodedRules>,
+    rules: SortedMap<RouteKey, EncodedRules>,
     /// The routes of which a rule restricts requests by itself.
     with_restrictions: BTreeSet<RouteKey>,
     /// Number of routes that are attached to each listener.
-    attached: BTreeMap<ListenerKey, u32>,
+    attached: SortedMap<ListenerKey, u32>,
     policies: GatewayPolicies,
     /// The routes of other namespaces that match more than their declared names.
     wide_routes: BTreeMap<api::Name, BTreeSet<RouteKey>>,
@@ -157,11 +158,9 @@ struct TranslatedGateway {
 /// element, for which a tree needs ten times the memory.
 #[derive(Debug, Default)]
 struct TranslatedRoute {
-    gateways: Box<[GatewayKey]>,
+    parents: Arc<RouteParents>,
     backends: Box<[BackendKey]>,
     trust_bundles: Box<[TrustBundleKey]>,
-    attached: Box<[(GatewayKey, ListenerKey)]>,
-    status: RouteStatus,
     expressions: Option<Box<CheckedExpressions>>,
     /// Whether some of them were not compiled, because the namespace exceeds its limit. Such a route is refused.
     has_unknown_expressions: bool,
@@ -171,6 +170,14 @@ struct TranslatedRoute {
     falls_back: bool,
     /// Bytes that count for [`Settings::namespace_bytes_max`], also if the route is refused because of them.
     bytes: usize,
+}
+
+/// Where a route is attached. Most routes of a Gateway are equal in this, and share one value.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct RouteParents {
+    gateways: Box<[GatewayKey]>,
+    attached: Box<[(GatewayKey, ListenerKey)]>,
+    status: RouteStatus,
 }
 
 type EntryChanges = BTreeMap<GatewayEntryKey, Option<GatewayEntry>>;
@@ -225,7 +232,7 @@ impl Update {
     }
 }
 
-impl Parents for BTreeMap<GatewayKey, Box<TranslatedGateway>> {
+impl Parents for SortedMap<GatewayKey, Box<TranslatedGateway>> {
     fn attachable(&self, key: &GatewayKey) -> Option<&Attachable> {
         self.get(key).map(|gateway| &gateway.output.attachable)
     }

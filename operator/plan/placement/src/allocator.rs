@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use api::{GatewayKey, PoolNumber, PortKey, ShardId, TenantId};
+use api_compact::SortedMap;
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::{Sharing, Tier};
 
@@ -145,7 +146,7 @@ pub struct Allocator {
     /// Whether a Gateway has got another pool, tenant or role, and may have to move.
     needs_moves: bool,
     address_mode: AddressMode,
-    allocations: BTreeMap<GatewayKey, Allocation>,
+    allocations: SortedMap<GatewayKey, Allocation>,
     roles: Roles,
     occupancy: Occupancy,
     retired_ports: RetiredPorts,
@@ -164,7 +165,7 @@ impl Allocator {
             ),
             needs_moves: false,
             address_mode,
-            allocations: BTreeMap::new(),
+            allocations: SortedMap::new(),
             roles: Roles::default(),
             occupancy: Occupancy::default(),
             retired_ports: RetiredPorts::default(),
@@ -240,7 +241,7 @@ impl Allocator {
         }
         let plan = Plan {
             placement: allocation.placement(),
-            bindings: allocation.bindings.clone(),
+            bindings: allocation.bindings.clone().into_iter().collect(),
             not_placed,
         };
         self.allocations.insert(gateway.clone(), allocation);
@@ -261,7 +262,9 @@ impl Allocator {
             return;
         };
         allocation.is_released = true;
-        allocation.unneeded.append(&mut allocation.bindings);
+        allocation
+            .unneeded
+            .extend(std::mem::take(&mut allocation.bindings));
         if let Some(tenant) = allocation.tenant.take() {
             allocation.former_tenant = Some(tenant.clone());
             let (pool, sharing) = (allocation.pool, allocation.sharing.clone());
@@ -323,7 +326,7 @@ impl Allocator {
     }
 
     /// The bindings of a Gateway.
-    pub fn bindings(&self, gateway: &GatewayKey) -> Option<&BTreeMap<PortKey, Binding>> {
+    pub fn bindings(&self, gateway: &GatewayKey) -> Option<&SortedMap<PortKey, Binding>> {
         self.unreleased(gateway)
             .map(|allocation| &allocation.bindings)
     }

@@ -442,7 +442,7 @@ impl Planner {
         let delta = delta::removal(committed, gateway);
         plan.delta.gateways.extend(delta);
         let ports = self.allocator.bindings(gateway).into_iter();
-        let ports = ports.flat_map(BTreeMap::keys);
+        let ports = ports.flat_map(|bindings| bindings.keys());
         plan.unreferenced
             .extend(ports.map(|port| FactKey::Binding(gateway.clone(), *port)));
         plan.unreferenced

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use api::{GatewayKey, Revision, ShardId};
+use api_compact::{RecentValues, SortedMap};
 use api_snapshot::config::GatewayEntry;
 use api_snapshot::{GatewayChain, GatewayDelta, Op, PENDING_MAX, RoutingSnapshot, decode, encode};
 
@@ -18,12 +19,13 @@ pub(crate) type FactBytes = Vec<u8>;
 pub(crate) type Change = (ShardId, FactBytes);
 
 /// The facts that one entry refers to. They share their bytes with the keys of [`GatewayInterest::counts`].
-type References = Box<[Arc<[u8]>]>;
+/// Entries with equal references share the list.
+type References = Arc<Vec<Arc<[u8]>>>;
 
 /// References from all Gateways to facts.
 #[derive(Debug, Default)]
 pub(crate) struct Interest {
-    gateways: BTreeMap<GatewayKey, GatewayInterest>,
+    gateways: SortedMap<GatewayKey, GatewayInterest>,
     /// Number of Gateways on a shard that refer to a fact.
     shards: HashMap<ShardId, HashMap<FactBytes, u32>>,
     /// Number of Gateways that are placed on each shard. Each load report needs it.
@@ -34,9 +36,9 @@ pub(crate) struct Interest {
 struct GatewayInterest {
     shards: Vec<ShardId>,
     /// Number of entries, active or pending, that refer to a fact.
-    counts: HashMap<Arc<[u8]>, u32>,
+    counts: SortedMap<Arc<[u8]>, u32>,
     /// References of the active entries, by entry key.
-    active: HashMap<Box<[u8]>, References>,
+    active: SortedMap<Box<[u8]>, References>,
     pending: Vec<PendingReferences>,
 }
 
@@ -141,16 +143,14 @@ impl Interest {
     ) -> Vec<Change> {
         let gateway = self.gateways.entry(key.clone()).or_default();
         let mut gained = Vec::new();
-        let entries = Vec::from_iter(ops.iter().map(|op| {
-            let facts = references(key, op);
-            let mut shared = Vec::with_capacity(facts.len());
-            shared.extend(
-                facts
-                    .into_iter()
-                    .map(|fact| gateway.refer(fact, &mut gained)),
-            );
-            (op.key.as_slice().into(), shared.into())
-        }));
+        let mut recent = RecentValues::default();
+        let entries = ops.iter().map(|op| {
+            let facts = references(key, op).into_iter();
+            let facts = facts.map(|fact| gateway.refer(fact, &mut gained)).collect();
+            let facts = recent.share(facts, |facts: &Vec<_>| facts.first().cloned());
+            (op.key.as_slice().into(), facts)
+        });
+        let entries = entries.collect();
         gateway.pending.push(PendingReferences {
             revision,
             removed,
@@ -177,7 +177,8 @@ impl Interest {
             .count();
         for pending in gateway.pending.drain(..count) {
             if pending.removed {
-                released.extend(gateway.active.drain().flat_map(|(_, facts)| facts));
+                let active = std::mem::take(&mut gateway.active).into_iter();
+                released.extend(active.map(|(_, facts)| facts));
             }
             for (entry, facts) in pending.entries {
                 let old = if facts.is_empty() {
@@ -185,11 +186,11 @@ impl Interest {
                 } else {
                     gateway.active.insert(entry, facts)
                 };
-                released.extend(old.into_iter().flatten());
+                released.extend(old);
             }
         }
         gateway.pending.shrink_to_fit();
-        let lost = gateway.release(released);
+        let lost = gateway.release(&released);
         let lost = self.lose(key, &lost);
         self.remove_if_empty(key);
         lost
@@ -259,18 +260,18 @@ impl GatewayInterest {
                 gained.push(fact);
                 shared
             });
-        *self.counts.entry(Arc::clone(&shared)).or_insert(0) += 1;
+        *self.counts.entry(Arc::clone(&shared)).or_default() += 1;
         shared
     }
 
     /// Removes references. Returns the facts without any reference left.
-    fn release(&mut self, facts: Vec<Arc<[u8]>>) -> Vec<FactBytes> {
+    fn release(&mut self, released: &[References]) -> Vec<FactBytes> {
         let mut lost = Vec::new();
-        for fact in facts {
-            if let Some(count) = self.counts.get_mut(&fact) {
+        for fact in released.iter().flat_map(|facts| facts.iter()) {
+            if let Some(count) = self.counts.get_mut(fact) {
                 *count -= 1;
                 if *count == 0 {
-                    self.counts.remove(&fact);
+                    self.counts.remove(fact);
                     lost.push(fact.to_vec());
                 }
             }
@@ -286,10 +287,10 @@ impl GatewayInterest {
             revision = pending.revision;
             if pending.removed {
                 removed = true;
-                released.extend(std::mem::take(&mut entries).into_values().flatten());
+                released.extend(std::mem::take(&mut entries).into_values());
             }
             for (entry, facts) in pending.entries {
-                released.extend(entries.insert(entry, facts).into_iter().flatten());
+                released.extend(entries.insert(entry, facts));
             }
         }
         self.pending.push(PendingReferences {
@@ -297,7 +298,7 @@ impl GatewayInterest {
             removed,
             entries: entries.into_iter().collect(),
         });
-        self.release(released)
+        self.release(&released)
     }
 }
 

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision};
+use api_compact::SortedMap;
 use api_snapshot::GatewayEntryKey;
 
 use crate::event::{Refusal, RolloutReport};
@@ -62,7 +63,7 @@ pub struct Update<K> {
 /// Bounded by the number of Gateways and of different keys.
 #[derive(Debug)]
 pub struct RolloutProgress<K> {
-    gateways: BTreeMap<GatewayKey, GatewayProgress>,
+    gateways: SortedMap<GatewayKey, GatewayProgress>,
     /// The revisions that an item waits for, sorted. Most items have one, for which a tree needs ten times the memory.
     items: BTreeMap<K, Vec<(GatewayKey, Revision)>>,
     /// The items that wait for a Gateway, by revision.
@@ -72,7 +73,7 @@ pub struct RolloutProgress<K> {
 impl<K> Default for RolloutProgress<K> {
     fn default() -> Self {
         Self {
-            gateways: BTreeMap::new(),
+            gateways: SortedMap::new(),
             items: BTreeMap::new(),
             waiting: BTreeMap::new(),
         }

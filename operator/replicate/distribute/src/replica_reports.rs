@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use api::{GatewayKey, Revision, ShardId};
+use api_compact::SortedMap;
 
 use crate::event::{Event, Refusal, ShardLoad};
 
@@ -30,7 +31,7 @@ pub(crate) struct ReplicaReports {
 /// The state of one shard on its open stream.
 #[derive(Debug, Default)]
 struct ShardReport {
-    gateways: BTreeMap<GatewayKey, GatewayReport>,
+    gateways: SortedMap<GatewayKey, GatewayReport>,
     directories: Option<Revision>,
     load: Option<ShardLoad>,
 }

@@ -39,6 +39,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, ShardId};
+use api_compact::SortedMap;
 
 use crate::event::{GatewayShards, Refusal, RolloutReport};
 use progress::{Change, Progress};
@@ -68,7 +69,7 @@ pub struct Rollout {
     live: BTreeSet<ShardId>,
     /// Shards that were connected since the start.
     seen: BTreeSet<ShardId>,
-    gateways: BTreeMap<GatewayKey, Progress>,
+    gateways: SortedMap<GatewayKey, Progress>,
     /// Gateways that are not settled, and whether each has a committed revision that is not active.
     unsettled: BTreeMap<GatewayKey, bool>,
     /// The Gateways whose deadlines the next ticks check.
@@ -87,7 +88,7 @@ impl Rollout {
             grace: Some(now + RECONNECT_WITHIN),
             live: BTreeSet::new(),
             seen: BTreeSet::new(),
-            gateways: BTreeMap::new(),
+            gateways: SortedMap::new(),
             unsettled: BTreeMap::new(),
             unchecked: VecDeque::new(),
             fenced: BTreeSet::new(),
@@ -229,7 +230,7 @@ impl Rollout {
         let deadline = now + self.deadline;
         self.directories.reset_shard(shard);
         self.directories.extend_deadlines(deadline);
-        for (gateway, progress) in &mut self.gateways {
+        for (gateway, progress) in self.gateways.iter_mut() {
             if progress.reset_shard(shard) {
                 progress.deadlines.extend(deadline);
                 self.endpoints.changed.insert(gateway.clone());
@@ -244,7 +245,7 @@ impl Rollout {
         self.fenced.remove(&shard);
         self.directories.reset_shard(shard);
         let mut affected = Vec::new();
-        for (gateway, progress) in &mut self.gateways {
+        for (gateway, progress) in self.gateways.iter_mut() {
             if progress.reset_shard(shard) {
                 affected.push(gateway.clone());
             }

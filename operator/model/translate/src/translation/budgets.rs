@@ -63,9 +63,7 @@ impl Translation {
         let kinds = Kind::ALL.iter().filter_map(|kind| kind.route());
         kinds.flat_map(move |kind| {
             let later = self.routes.range(RouteKey::new(kind, namespace, "")..);
-            later
-                .take_while(move |(key, _)| key.kind == kind && key.namespace == namespace)
-                .map(|(key, route)| (key, &**route))
+            later.take_while(move |(key, _)| key.kind == kind && key.namespace == namespace)
         })
     }
 
@@ -138,7 +136,7 @@ impl Translation {
         let mut beyond = BTreeSet::new();
         for (_, _, key) in routes {
             let is_unknown = |of: &TranslatedRoute| of.has_unknown_expressions;
-            if bytes <= bytes_max && self.routes.get(&key).is_some_and(|of| is_unknown(of)) {
+            if bytes <= bytes_max && self.routes.get(&key).is_some_and(is_unknown) {
                 self.update_route(view, &key, false, update);
             }
             let Some(route) = self.routes.get(&key) else {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{GatewayKey, ListenerOwner};
+use api_compact::SortedMap;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::{Index, Parent};
 
@@ -205,9 +206,9 @@ impl TranslatedGateway {
         Self {
             output,
             sets: ListenerSets::default(),
-            rules: BTreeMap::new(),
+            rules: SortedMap::new(),
             with_restrictions: BTreeSet::new(),
-            attached: BTreeMap::new(),
+            attached: SortedMap::new(),
             policies: GatewayPolicies::default(),
             wide_routes: BTreeMap::new(),
         }

@@ -2,9 +2,10 @@
 
 mod read;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api::{GatewayKey, ListenerKey, ListenerOwner};
+use api_compact::SortedMap;
 use api_snapshot::config::ListenerSpec;
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
 use operator_index::{Index, Parent};
@@ -157,7 +158,7 @@ impl Translation {
 }
 
 pub(super) fn set_attached_routes(
-    counts: &BTreeMap<ListenerKey, u32>,
+    counts: &SortedMap<ListenerKey, u32>,
     owner: &ListenerOwner,
     listeners: &mut [ListenerStatus],
 ) {

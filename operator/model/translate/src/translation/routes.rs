@@ -9,7 +9,7 @@ use super::degraded::rule_without_backend;
 use super::encoded::EncodedRules;
 use super::policy_entries::Scope;
 use super::sizes::Version;
-use super::{TranslatedGateway, TranslatedRoute, Translation, Update};
+use super::{RouteParents, TranslatedGateway, TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
 use crate::policy_attachment::affected;
 use crate::quarantine::guarded;
@@ -31,6 +31,15 @@ fn namespace_bytes(view: &Index, key: &RouteKey, version: &Version) -> usize {
     // The next leader needs it, so it is a part of the committed state.
     let fallback = view.fallback(key).filter(|_| output.falls_back);
     gateways.sum::<usize>() + expressions + fallback.map_or(0, |route| route.encode().len())
+}
+
+impl RouteParents {
+    /// The parts in which the routes of a namespace usually differ.
+    fn summary(&self) -> Option<(GatewayKey, usize, i64)> {
+        let parent = self.status.parents.first()?;
+        let generation = newest_generation(&parent.conditions);
+        Some((parent.gateway.clone(), self.attached.len(), generation))
+    }
 }
 
 impl Translation {
@@ -87,7 +96,7 @@ impl Translation {
         }
         let old = self.routes.remove(key);
         let status = exists.then_some(&output.status);
-        if old.as_ref().map(|old| &old.status) != status {
+        if old.as_ref().map(|old| &old.parents.status) != status {
             update.statuses.insert(key.object());
         }
         if status.is_some_and(|status| status.parents.is_empty()) {
@@ -104,17 +113,17 @@ impl Translation {
             .replace(old.trust_bundles.iter(), output.trust_bundles.iter());
         let backends = old.backends.iter().chain(&output.backends);
         self.mark_backend_policies(view, backends, update);
-        for listener in &old.attached {
+        for listener in &old.parents.attached {
             if !output.attached.contains(listener) {
                 self.change_attached_routes(listener, -1, update);
             }
         }
         for listener in &output.attached {
-            if old.attached.binary_search(listener).is_err() {
+            if old.parents.attached.binary_search(listener).is_err() {
                 self.change_attached_routes(listener, 1, update);
             }
         }
-        for gateway in &old.gateways {
+        for gateway in &old.parents.gateways {
             if !output.rules.contains_key(gateway) {
                 self.set_rules(view, gateway, key, Vec::new(), None, update);
                 self.set_policies(view, gateway, Scope::Route(key.clone()), Vec::new(), update);
@@ -133,22 +142,25 @@ impl Translation {
             );
         }
         if exists {
-            let has_other_listeners =
-                !old.attached.is_empty() && !old.attached.iter().eq(&output.attached);
+            let has_other_listeners = !old.parents.attached.is_empty()
+                && !old.parents.attached.iter().eq(&output.attached);
             let spec = view.route(key);
-            let route = TranslatedRoute {
-                rule_without_backend: spec.and_then(|of| rule_without_backend(&of.rules)),
+            let parents = RouteParents {
                 gateways,
-                backends: Box::from_iter(output.backends),
-                trust_bundles: Box::from_iter(output.trust_bundles),
                 attached: Box::from_iter(output.attached),
                 status: output.status,
+            };
+            let route = TranslatedRoute {
+                rule_without_backend: spec.and_then(|of| rule_without_backend(&of.rules)),
+                parents: self.recent_parents.share(parents, RouteParents::summary),
+                backends: Box::from_iter(output.backends),
+                trust_bundles: Box::from_iter(output.trust_bundles),
                 expressions: output.expressions,
                 has_unknown_expressions: output.has_unknown_expressions,
                 falls_back: output.falls_back,
                 bytes,
             };
-            self.routes.insert(key.clone(), Box::new(route));
+            self.routes.insert(key.clone(), route);
             self.review_hidden_hosts(key, has_other_listeners);
         }
         self.attach_guest_policies(view, update);

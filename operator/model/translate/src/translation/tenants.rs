@@ -242,9 +242,14 @@ impl Translation {
         }
         // The message of a refused route contains the quota and the contact.
         let is_refused = |key: &&RouteKey| {
-            self.routes
-                .get(key)
-                .is_some_and(|route| route.status.parents.iter().any(|parent| !parent.served))
+            self.routes.get(key).is_some_and(|route| {
+                route
+                    .parents
+                    .status
+                    .parents
+                    .iter()
+                    .any(|parent| !parent.served)
+            })
         };
         if dirty.tenants.contains(DEFAULT_TENANT) {
             dirty.gateways.extend(self.gateways.keys().cloned());

@@ -1,9 +1,9 @@
 //! The shards, address and ports of one Gateway.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use api::{GatewayKey, PoolNumber, PortKey, ShardId, TenantId};
+use api_compact::SortedMap;
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::Sharing;
 
@@ -35,10 +35,10 @@ pub(super) struct Allocation {
     /// The address from the range.
     pub(super) address: Option<IpAddr>,
     /// Their target ports are reserved on all shards of the Gateway.
-    pub(super) bindings: BTreeMap<PortKey, Binding>,
+    pub(super) bindings: SortedMap<PortKey, Binding>,
     /// Bindings that the Gateway no longer needs. They stay reserved until
     /// [`Allocator::free_binding`](super::Allocator::free_binding), because shards may still use them.
-    pub(super) unneeded: BTreeMap<PortKey, Binding>,
+    pub(super) unneeded: SortedMap<PortKey, Binding>,
     /// Target ports that a shard could not bind, oldest first.
     pub(super) avoided: Vec<u16>,
     /// The Gateway was removed; only its unneeded bindings remain.

@@ -182,7 +182,7 @@ impl Allocator {
         let all = allocation
             .bindings
             .iter_mut()
-            .chain(&mut allocation.unneeded);
+            .chain(allocation.unneeded.iter_mut());
         let (free, conflicting): (Vec<_>, Vec<_>) = all.partition(|(_, binding)| {
             self.occupancy
                 .is_target_port_free(binding.target_port, &shards)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 
 use api::{GatewayKey, PortKey, ShardId};
+use api_compact::SortedMap;
 use api_snapshot::facts::Binding;
 
 use super::allocation::Allocation;
@@ -12,11 +13,11 @@ use crate::address::AddressRange;
 /// The reservations of all Gateways.
 #[derive(Debug, Default)]
 pub(super) struct Occupancy {
-    public_ports: BTreeMap<(IpAddr, PortKey), GatewayKey>,
+    public_ports: SortedMap<(IpAddr, PortKey), GatewayKey>,
     /// Number of bindings at each address.
-    binding_counts: BTreeMap<IpAddr, usize>,
+    binding_counts: SortedMap<IpAddr, usize>,
     /// Owners of the addresses from the range. No other Gateway can use any port of such an address.
-    address_owners: BTreeMap<IpAddr, GatewayKey>,
+    address_owners: SortedMap<IpAddr, GatewayKey>,
     /// Every address of the range below this position is reserved.
     search_from: u32,
     target_ports: BTreeMap<ShardId, BTreeSet<u16>>,

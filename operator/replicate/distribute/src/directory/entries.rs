@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{GatewayKey, ListenerKey, ListenerOwner, PoolNumber, Revision, TenantId};
+use api_compact::SortedMap;
 use api_snapshot::config::{GatewayEntry, PortProtocol};
 use api_snapshot::directory::SharedName;
 use api_snapshot::former_address::FormerAddress;
@@ -21,9 +22,9 @@ pub(super) type Claims = Vec<(Arc<SharedName>, bool)>;
 /// The roles, listeners and shards of all Gateways.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    gateways: BTreeMap<GatewayKey, Gateway>,
+    gateways: SortedMap<GatewayKey, Gateway>,
     /// An object has at most 64 listeners.
-    listeners: BTreeMap<Owner, Vec<Listener>>,
+    listeners: SortedMap<Owner, Vec<Listener>>,
 }
 
 /// The relation of one Gateway to fronts.

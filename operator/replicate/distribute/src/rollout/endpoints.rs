@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{GatewayKey, PoolNumber, ShardId};
+use api_compact::SortedMap;
 
 use super::fence::pool_limit;
 use super::{Effect, Rollout};
@@ -33,7 +34,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Endpoints {
     /// Gateways whose shards or answers may have changed.
     pub(super) changed: BTreeSet<GatewayKey>,
-    reported: BTreeMap<GatewayKey, Confirmations>,
+    reported: SortedMap<GatewayKey, Confirmations>,
     unconfirmed_since: BTreeMap<GatewayKey, BTreeMap<ShardId, Duration>>,
     /// Shards that can be withdrawn within the limit of the pool.
     pub(super) withdrawable: BTreeSet<ShardId>,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{Coverage, GatewayKey, Revision, ShardId};
+use api_compact::SortedMap;
 
 use crate::event::{GatewayShards, RolloutReport};
 
@@ -87,7 +88,7 @@ struct Propagated {
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     /// All shards that have the Gateway's configuration, with their answers.
-    pub(super) shards: BTreeMap<ShardId, Answers>,
+    pub(super) shards: SortedMap<ShardId, Answers>,
     /// Shards in the Gateway's EndpointSlices: they receive its traffic.
     pub(super) endpoint_shards: BTreeSet<ShardId>,
     /// Shards that can still receive its traffic after a move.

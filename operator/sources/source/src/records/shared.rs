@@ -1,10 +1,10 @@
 //! The records of all objects, shared between the source and its readers.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use api::{ObjectKey, Timestamp};
+use api_compact::SortedMap;
 use operator_objects::Provenance;
 use serde::Serialize;
 
@@ -31,7 +31,7 @@ pub struct ObjectRecord {
 pub struct ObjectRecords(Arc<RwLock<Entries>>);
 
 /// The keys are shared with the files that define the objects.
-pub(crate) type Entries = BTreeMap<Arc<ObjectKey>, Entry>;
+pub(crate) type Entries = SortedMap<Arc<ObjectKey>, Entry>;
 
 /// The compact form of an [`ObjectRecord`].
 #[derive(Debug, Clone)]

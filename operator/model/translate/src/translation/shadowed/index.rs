@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::RouteKey;
+use api_compact::SortedSet;
 
 use super::demand::{Demand, MatchRank, Path, PathStart, Shape, hash};
 
@@ -15,7 +16,7 @@ const RIVALS_MAX: usize = 8;
 /// Bound: 24 bytes for each [`Demand`], and one [`RankedRoute`] for most routes. `None` is only the start
 /// of a search.
 #[derive(Debug, Default)]
-pub(super) struct DemandIndex(BTreeSet<(Slot, Option<Arc<RankedRoute>>)>);
+pub(super) struct DemandIndex(SortedSet<(Slot, Option<Arc<RankedRoute>>)>);
 
 /// Equal for equal matches. `identity` decides about that; the other fields keep related slots adjacent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,11 +2,11 @@
 //!
 //! Source: gateway-api v1 `GatewaySpec.listeners`, listener isolation.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api::{GatewayKey, ListenerKey, ListenerOwner, TenantId};
+use api_compact::{SortedMap, SortedSet};
 use api_snapshot::config::HostOwners;
 use operator_index::{Index, Parent};
 
@@ -34,7 +34,7 @@ pub(super) struct Holder {
 
 /// Holders by a hash. `None` is only the start of a search.
 #[derive(Debug, Default)]
-struct Holders(BTreeSet<(u64, Option<Arc<Holder>>)>);
+struct Holders(SortedSet<(u64, Option<Arc<Holder>>)>);
 
 /// Bound: one [`Holder`] for each listener, and [`SUFFIX_LABELS_MAX`] + 2 entries of 12 bytes for
 /// each hostname of a route on a listener.
@@ -44,7 +44,7 @@ pub(super) struct Isolation {
     by_hostname: Holders,
     /// The hash of a listener and of a name that covers a host of its routes, then
     /// [`Demand::host_hash`]. The value is the number of these routes.
-    hosts: BTreeMap<(u32, u32), u32>,
+    hosts: SortedMap<(u32, u32), u32>,
 }
 
 /// The listener that gets the requests of a demand instead of its own one.
@@ -145,10 +145,10 @@ impl Isolation {
             *self.hosts.entry(*entry).or_default() += 1;
         }
         for entry in old.difference(&new) {
-            if let Entry::Occupied(mut routes) = self.hosts.entry(*entry) {
-                *routes.get_mut() -= 1;
-                if *routes.get() == 0 {
-                    routes.remove();
+            if let Some(routes) = self.hosts.get_mut(entry) {
+                *routes -= 1;
+                if *routes == 0 {
+                    self.hosts.remove(entry);
                 }
             }
         }

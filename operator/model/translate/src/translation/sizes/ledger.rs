@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::{BackendKey, Name, ObjectKey, RouteKey, TenantId, Timestamp, TrustBundleKey};
+use api_compact::SortedMap;
 use api_snapshot::policy_facts::PolicyDataKey;
 use operator_index::{Index, Parent};
 
@@ -64,7 +65,7 @@ pub(super) struct Ledger {
 #[derive(Debug)]
 struct Namespace {
     tenant: TenantId,
-    held: BTreeMap<Item, usize>,
+    held: SortedMap<Item, usize>,
 }
 
 #[derive(Debug, Default)]
@@ -353,7 +354,7 @@ impl Ledger {
             namespaces.insert(name.clone());
             Namespace {
                 tenant,
-                held: BTreeMap::new(),
+                held: SortedMap::new(),
             }
         })
     }
