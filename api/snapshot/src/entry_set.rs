@@ -1,36 +1,37 @@
 //! A set of encoded entries.
 
-use std::borrow::{Borrow, Cow};
-use std::cmp::Ordering;
+mod chunk;
+#[cfg(test)]
+mod tests;
+
+use std::borrow::Cow;
 use std::ops::Bound;
-use std::sync::Arc;
 
 use minicbor::encode::Write;
 use minicbor::{Decode, Decoder, Encode, Encoder};
 
+use self::chunk::Chunk;
 use crate::entries::Op;
 use crate::hash::SetHash;
 
-/// A set of encoded entries with its hash. A clone shares all of it, and a change copies O(log n) references.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// A set of encoded entries with its hash. A clone shares all of it, and a change copies one chunk
+/// and O(log n) references.
+#[derive(Debug, Clone, Default)]
 pub struct EntrySet {
-    entries: imbl::OrdSet<Entry>,
+    chunks: imbl::OrdSet<Chunk>,
+    len: usize,
     hash: SetHash,
 }
-
-/// The length of the key, the key and the value, in one allocation. Only the key is compared; [`EntrySet::hash`] covers the value.
-#[derive(Debug, Clone)]
-struct Entry(Arc<[u8]>);
 
 impl EntrySet {
     /// Number of entries.
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.len
     }
 
     /// Whether the set has no entries.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.len == 0
     }
 
     /// Hash of all entries. Cost: O(1).
@@ -40,18 +41,24 @@ impl EntrySet {
 
     /// Value of an encoded key.
     pub fn value(&self, key: &[u8]) -> Option<&[u8]> {
-        self.entries.get(key).map(|entry| entry.parts().1)
+        self.chunks.get_prev(key)?.value(key)
     }
 
     /// Entries in canonical order.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
-        self.entries.iter().map(Entry::parts)
+        self.chunks.iter().flat_map(Chunk::entries)
     }
 
     /// The entries with keys after `key`, in canonical order.
     pub fn iter_after<'a>(&'a self, key: &'a [u8]) -> impl Iterator<Item = (&'a [u8], &'a [u8])> {
         let after = (Bound::Excluded(key), Bound::Unbounded);
-        self.entries.range::<_, [u8]>(after).map(Entry::parts)
+        let own = self
+            .chunks
+            .get_prev(key)
+            .into_iter()
+            .flat_map(Chunk::entries);
+        let later = self.chunks.range::<_, [u8]>(after).flat_map(Chunk::entries);
+        own.skip_while(move |(other, _)| *other <= key).chain(later)
     }
 
     /// The operations that write all entries to an empty set, in canonical order.
@@ -72,23 +79,31 @@ impl EntrySet {
 
     /// As [`EntrySet::apply`].
     pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
-        if let Some(old) = self.entries.remove(key) {
-            self.hash.remove(key, old.parts().1);
+        let chunk = self.chunk_for(key).cloned();
+        let old = chunk.as_ref().and_then(|chunk| chunk.value(key));
+        if old == value {
+            return;
+        }
+        if let Some(old) = old {
+            self.hash.remove(key, old);
+            self.len -= 1;
         }
         if let Some(value) = value {
             self.hash.insert(key, value);
-            self.entries.insert(Entry::new(key, value));
+            self.len += 1;
         }
+        if let Some(chunk) = &chunk {
+            self.chunks.remove(chunk.first_key());
+        }
+        self.chunks
+            .extend(Chunk::changed(chunk.as_ref(), key, value));
     }
 
-    /// Writes the entries of another set, except that with `key`, without copying their bytes.
-    pub(crate) fn share_all_except(&mut self, other: &Self, key: &[u8]) {
-        for entry in other.entries.iter().filter(|entry| entry.parts().0 != key) {
-            let (key, value) = entry.parts();
-            self.set(key, None);
-            self.hash.insert(key, value);
-            self.entries.insert(entry.clone());
-        }
+    /// The chunk that has a key, or can take it. A large entry is never copied for a neighbour.
+    fn chunk_for(&self, key: &[u8]) -> Option<&Chunk> {
+        let fits = |chunk: &&Chunk| !chunk.is_large() || chunk.first_key() == key;
+        let earlier = self.chunks.get_prev(key).filter(fits);
+        earlier.or_else(|| self.chunks.get_next(key).filter(fits))
     }
 
     /// Writes the stored format of a set. `convert` returns the stored form of a value.
@@ -105,45 +120,15 @@ impl EntrySet {
     }
 }
 
-impl Entry {
-    fn new(key: &[u8], value: &[u8]) -> Self {
-        // A Raft entry has less than 4 GiB.
-        let length = (key.len() as u32).to_le_bytes();
-        Self([&length, key, value].concat().into())
-    }
-
-    /// The key and the value.
-    fn parts(&self) -> (&[u8], &[u8]) {
-        let (length, rest) = self.0.split_first_chunk().unwrap_or((&[0; 4], &[]));
-        rest.split_at(u32::from_le_bytes(*length) as usize)
-    }
-}
-
-impl Borrow<[u8]> for Entry {
-    fn borrow(&self) -> &[u8] {
-        self.parts().0
-    }
-}
-
-impl Ord for Entry {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.parts().0.cmp(other.parts().0)
-    }
-}
-
-impl PartialOrd for Entry {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for Entry {
+/// Equal sets can have different chunks. The hash covers the values.
+impl PartialEq for EntrySet {
     fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
+        let [keys, other_keys] = [self, other].map(|set| set.iter().map(|(key, _)| key));
+        self.hash == other.hash && keys.eq(other_keys)
     }
 }
 
-impl Eq for Entry {}
+impl Eq for EntrySet {}
 
 /// The encoding of [`EntrySet::to_ops`], without a copy of the entries.
 impl<C> Encode<C> for EntrySet {

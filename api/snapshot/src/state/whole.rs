@@ -142,7 +142,9 @@ fn merge(mut entries: EntrySet, parts: impl Iterator<Item = EntrySet>) -> EntryS
     let mut own = None;
     for part in parts {
         let own = own.get_or_insert_with(|| encode(&GatewayEntryKey::Gateway));
-        entries.share_all_except(&part, own);
+        for (key, value) in part.iter().filter(|(key, _)| key != own) {
+            entries.set(key, Some(value));
+        }
     }
     entries
 }

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! **Invariants**
-//! - [`SortedMap`] and [`SortedSet`] give the same results as `BTreeMap` and `BTreeSet`.
+//! - [`SortedMap`] and [`SortedSet`] have the order and the results of `BTreeMap` and `BTreeSet`.
 //! - A removal returns memory, so their size follows their contents.
 //!
 //! It deliberately does not know the types of the objects.

@@ -1,15 +1,16 @@
 //! Shares equal values that are created at about the same time.
 
 use std::hash::{BuildHasher, Hash};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use foldhash::fast::FixedState;
 
 use crate::SortedMap;
 
-/// Bound: 256 values. A new value replaces the one in its slot, so a miss costs only its memory.
+/// Bound: 256 slots. A new value replaces the one in its slot, so a miss costs only its memory.
+/// The references are weak, so that nothing of a deleted object stays.
 #[derive(Debug)]
-pub struct RecentValues<T>(SortedMap<u8, Arc<T>>);
+pub struct RecentValues<T>(SortedMap<u8, Weak<T>>);
 
 impl<T> Default for RecentValues<T> {
     fn default() -> Self {
@@ -24,11 +25,12 @@ impl<T: Eq> RecentValues<T> {
         let slot = FixedState::default()
             .hash_one(summary(&value))
             .to_le_bytes()[0];
-        if let Some(known) = self.0.get(&slot).filter(|known| ***known == value) {
-            return Arc::clone(known);
+        let known = self.0.get(&slot).and_then(Weak::upgrade);
+        if let Some(known) = known.filter(|known| **known == value) {
+            return known;
         }
         let value = Arc::new(value);
-        self.0.insert(slot, Arc::clone(&value));
+        self.0.insert(slot, Arc::downgrade(&value));
         value
     }
 }

@@ -8,12 +8,13 @@ mod hosts;
 mod listeners;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use api::condition::Reason;
 use api::{
     GatewayKey, Kind, ListenerKey, ListenerSetKey, ObjectKey, RouteKey, TenantId, Timestamp,
 };
-use api_compact::SortedMap;
+use api_compact::{RecentValues, SortedMap};
 use api_pool::Counts;
 use operator_index::host_names::host_id;
 use operator_index::{Index, Multimap, Parent};
@@ -54,7 +55,9 @@ impl Room {
 /// The admitted objects, and those that wait for room. Bound: one entry for each Gateway, ListenerSet and route.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
-    admitted: SortedMap<QuotaObject, Room>,
+    admitted: SortedMap<QuotaObject, Arc<Room>>,
+    /// All routes of a tenant take the same.
+    recent_rooms: RecentValues<Room>,
     /// The admitted hosts of Ingresses, by their [`host_id`].
     hosts: Multimap<String, GatewayKey>,
     /// Admitted objects that cannot be translated, but whose committed entries stay. They keep their room.
@@ -189,7 +192,7 @@ impl Quotas {
             let host = QuotaObject::Gateway(key);
             let room = self.admitted.get(&host).map(|room| Room {
                 tenant,
-                ..room.clone()
+                ..Room::clone(room)
             });
             self.set(&host, room);
         }
@@ -243,7 +246,7 @@ impl Quotas {
 
     /// Counts an admitted object for the tenant that owns its namespace now. Returns whether it is admitted.
     pub(crate) fn refresh(&mut self, view: &Index, object: &QuotaObject) -> bool {
-        let Some(room) = self.admitted.get(object).cloned() else {
+        let Some(room) = self.room(object).cloned() else {
             return false;
         };
         if object.created_at(view).is_none() {
@@ -302,8 +305,12 @@ impl Quotas {
         self.set(object, new);
     }
 
+    fn room(&self, object: &QuotaObject) -> Option<&Room> {
+        self.admitted.get(object).map(Arc::as_ref)
+    }
+
     fn set(&mut self, object: &QuotaObject, new: Option<Room>) {
-        if self.admitted.get(object) == new.as_ref() {
+        if self.room(object) == new.as_ref() {
             return;
         }
         if let QuotaObject::Gateway(key) = object {
@@ -312,11 +319,13 @@ impl Quotas {
         }
         if let Some(old) = self.admitted.remove(object) {
             self.count(&old, -1);
-            self.freed.insert(old.tenant);
+            self.freed.insert(old.tenant.clone());
         }
         match new {
             Some(room) => {
                 self.count(&room, 1);
+                let summary = |room: &Room| (room.tenant.clone(), room.listeners.len());
+                let room = self.recent_rooms.share(room, summary);
                 self.admitted.insert(object.clone(), room);
             }
             None => drop(self.kept.remove(object)),

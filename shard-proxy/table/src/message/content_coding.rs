@@ -65,6 +65,7 @@ impl DeclaredCoding {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
     use http::HeaderValue;
 
     use super::*;

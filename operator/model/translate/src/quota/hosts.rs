@@ -16,7 +16,7 @@ impl Quotas {
         holds_hostname: impl Fn(&GatewayKey) -> bool,
     ) {
         let host = QuotaObject::Gateway(to.clone());
-        let has_room = self.admitted.get(&host).is_some_and(Room::is_one_route);
+        let has_room = self.room(&host).is_some_and(Room::is_one_route);
         if has_room || !holds_hostname(to) {
             return;
         }

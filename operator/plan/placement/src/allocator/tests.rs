@@ -277,7 +277,7 @@ proptest! {
         for (n, ports) in steps {
             let gateway = key(&n.to_string());
             if ports.is_empty() {
-                let ports: Vec<PortKey> = allocator.bindings(&gateway).into_iter().flat_map(BTreeMap::keys).copied().collect();
+                let ports: Vec<PortKey> = allocator.bindings(&gateway).into_iter().flat_map(SortedMap::keys).copied().collect();
                 allocator.release(&gateway);
                 for port in ports {
                     allocator.free_binding(&gateway, port);
@@ -326,7 +326,7 @@ tier: Default::default(),};
         restarted.restore(&facts, |_| None);
         for (gateway, request) in &requests {
             let plan = restarted.plan(gateway, request);
-            prop_assert_eq!(Some(&plan.bindings), allocator.bindings(gateway));
+            prop_assert_eq!(Some(&plan.bindings.into_iter().collect()), allocator.bindings(gateway));
         }
     }
 }

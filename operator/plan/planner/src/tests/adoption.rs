@@ -52,7 +52,12 @@ impl World {
                 .iter()
                 .copied()
                 .collect(),
-            bindings: allocator.bindings(&key(name)).unwrap().clone(),
+            bindings: allocator
+                .bindings(&key(name))
+                .unwrap()
+                .clone()
+                .into_iter()
+                .collect(),
         }
     }
 }

@@ -467,7 +467,13 @@ fn evidence(world: &World) -> (BTreeMap<GatewayKey, Location>, Holders) {
         holders.insert(gateway.clone(), shards.clone());
         let bindings = allocator.bindings(gateway).unwrap().clone();
         if !bindings.is_empty() {
-            locations.insert(gateway.clone(), Location { shards, bindings });
+            locations.insert(
+                gateway.clone(),
+                Location {
+                    shards,
+                    bindings: bindings.into_iter().collect(),
+                },
+            );
         }
     }
     (locations, holders)
