@@ -412,7 +412,7 @@ fn of_cause(cause: Cause) -> (&'static str, &'static str) {
         ),
         Cause::UpstreamProtocol => (
             "the response of the backend is malformed or has too large headers",
-            "correct the response. If the Service has changed, check its targetPort and the protocol of the port",
+            "make large response headers, such as cookies, smaller, or correct the response. If the Service has changed, check its targetPort and the protocol of the port",
         ),
         Cause::UpstreamTimeout => (
             "the backend has not answered within the timeout",

@@ -26,6 +26,9 @@ const EXAMINED_ROUTES: SlotLimits = SlotLimits {
     total_max: 4096,
 };
 
+/// The health of a Gateway examines only the routes with this part of its requests, so at most 50.
+const EXAMINED_SHARE_MIN: f64 = 0.02;
+
 /// What the texts of a list of problems may name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audience {
@@ -102,10 +105,8 @@ pub(crate) fn findings(objects: &Objects<'_>, scope: &Scope, key: &ObjectKey) ->
     let inherited = inherited(objects, scope, key).into_iter();
     all.extend(inherited.map(|inherited| inherited.finding));
     if all.iter().all(|finding| finding.is_warning) && Kind::of(key) == Some(Kind::Gateway) {
-        all.extend(of_all_routes(
-            objects,
-            &GatewayKey::new(&key.namespace, &key.name),
-        ));
+        let gateway = GatewayKey::new(&key.namespace, &key.name);
+        all.extend(of_all_routes(objects, &gateway).or_else(|| of_own_routes(objects, &gateway)));
     }
     all.sort_by_key(|finding| finding.is_warning);
     all
@@ -382,9 +383,39 @@ fn of_all_routes(objects: &Objects<'_>, gateway: &GatewayKey) -> Option<Finding>
             "{:.0}% of its requests in the last minute {result}",
             100.0 * share
         ),
-        fix: "open its routes with problems".into(),
         is_warning: failed.is_none_or(|share| share < REFUSAL_RATIO_MIN),
+        ..caused_by_routes()
+    })
+}
+
+/// A warning for the problems that are no failures, such as a rate limit or a redirect loop. The
+/// problems of a guest's routes are not the Gateway owner's to see.
+fn of_own_routes(objects: &Objects<'_>, gateway: &GatewayKey) -> Option<Finding> {
+    let recent = objects.planner.recent_requests();
+    let total = Some(recent.of_gateway(gateway).total).filter(|total| *total > 0.0)?;
+    let routes = objects.index().routes_of_gateway(gateway);
+    let own = routes.filter(|route| route.namespace == gateway.namespace);
+    let rates: BTreeMap<_, _> = own
+        .map(|route| (route, recent.of_route(route, Some(gateway)).total))
+        .filter(|(_, rate)| *rate >= EXAMINED_SHARE_MIN * total)
+        .map(|(route, rate)| (Subject::route(route), rate))
+        .collect();
+    let scope = Scope::All.only(&gateway.namespace);
+    let with_problem = rates
+        .iter()
+        .filter(|(route, _)| !findings::of(objects, &scope, route).is_empty());
+    let share = with_problem.map(|(_, rate)| rate).sum::<f64>() / total;
+    (share >= REFUSAL_RATIO_MIN).then(|| Finding {
+        cause: "most of its requests in the last minute were for routes with a problem".into(),
+        is_warning: true,
+        ..caused_by_routes()
+    })
+}
+
+fn caused_by_routes() -> Finding {
+    Finding {
+        fix: "open its routes with problems".into(),
         group: ProblemCause::of_tenant("", "Its routes have problems", Runbook::FailingRequests),
         ..Finding::default()
-    })
+    }
 }

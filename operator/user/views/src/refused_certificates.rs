@@ -4,7 +4,7 @@
 use api::{CertificateKey, Kind, RouteKey, Timestamp};
 use api_admin::{Finding, ObjectRef, Scope};
 use api_snapshot::GatewayEntry;
-use api_snapshot::responses::{SlotLimits, Slots};
+use api_snapshot::responses::{SlotLimits, Slots, UnknownHost};
 use operator_objects::certificate::{ChainGap, chain_gap, chain_outside_validity, name_mismatch};
 use operator_slo::{Subject, Window};
 
@@ -126,7 +126,7 @@ pub(crate) fn distrust(
         ),
         ChainGap::NoIssuer(issuer) => (
             format!(
-                "its chain can be incomplete: tls.crt has no intermediate certificate, only the leaf from {}",
+                "its chain may be incomplete: tls.crt has no intermediate certificate, only the leaf from {}",
                 operator_objects::abridge(&issuer, ISSUER_CHARS_MAX)
             ),
             add_issuer,
@@ -224,7 +224,7 @@ fn may_lack_certificate(objects: &Objects<'_>, route: &RouteKey, keys: &[Certifi
 
 fn is_avoided(objects: &Objects<'_>, route: &RouteKey, listener: &Subject) -> bool {
     let (recent, route) = (objects.planner.recent_responses(), Subject::route(route));
-    let has_handshakes = |window: Window| handshakes(&window) >= ERRORS_MIN;
+    let has_handshakes = |window: Window| unexplained_handshakes(&window) >= ERRORS_MIN;
     recent.is_idle_beside(&route, listener)
         && (has_handshakes(recent.last_period(listener))
             || recent.last_minute(&route).requests == 0
@@ -239,6 +239,49 @@ fn handshakes(window: &Window) -> u64 {
     named.map(|(_, latencies)| latencies.count()).sum()
 }
 
+/// A client that has asked for a host without a route has accepted the certificate.
+fn unexplained_handshakes(window: &Window) -> u64 {
+    let unrouted = window.outcomes.iter().filter(|(outcome, _)| {
+        !outcome.is_connection() && outcome.unknown_host == Some(UnknownHost::Unrouted)
+    });
+    handshakes(window).saturating_sub(unrouted.map(|(_, latencies)| latencies.count()).sum())
+}
+
 fn covers(names: &[String], host: &str) -> bool {
     name_mismatch(host, [names].into_iter()).is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use api_snapshot::responses::{Latencies, Outcome};
+
+    use super::*;
+
+    fn clients(count: u64, status: u16, unknown_host: Option<UnknownHost>) -> (Outcome, Latencies) {
+        let outcome = Outcome {
+            status,
+            grpc_status: None,
+            flag: unknown_host.map(|_| "NR".into()),
+            is_failure: false,
+            backend: None,
+            unknown_host,
+        };
+        let mut latencies = Latencies::default();
+        (0..count).for_each(|_| latencies.record(Duration::ZERO));
+        (outcome, latencies)
+    }
+
+    #[test]
+    fn clients_of_a_host_without_a_route_do_not_refuse_the_certificate() {
+        let unexplained = |unrouted| {
+            let requests = clients(unrouted, 404, Some(UnknownHost::Unrouted));
+            unexplained_handshakes(&Window {
+                outcomes: vec![clients(20, 0, None), requests],
+                ..Window::default()
+            })
+        };
+        assert_eq!([0, 5, 20, 50].map(unexplained), [20, 15, 0, 0]);
+    }
 }

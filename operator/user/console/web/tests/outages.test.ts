@@ -325,6 +325,14 @@ test('a route is not healthy while its clients fail at the listener', async () =
   assert.match(await up.shardway('explain', `https://shop.test:${mutual.port}/`, '--gateway', 'mutual/web'), /warning: .*TLS handshake/);
 });
 
+test('a Gateway is not live while its only route has a problem that is no failure', async () => {
+  for (const namespace of ['throttled', 'looping', 'rewritten'])
+    await until(namespace, async () => {
+      const { state, findings } = await health(`Gateway/${namespace}/web`);
+      return state === 'degraded' && findings.some(({ cause }) => /routes with a problem/.test(cause));
+    });
+});
+
 /** Opens the problems as this user. */
 async function logIn(t: TestContext, login: string, user: string) {
   const tab = await newTab(t, login);
