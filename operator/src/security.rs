@@ -54,7 +54,7 @@ impl Security {
 async fn write_files(authority: Arc<Authority>, folder: PathBuf, overview: Arc<RwLock<Overview>>) {
     let (mut written, mut has_warned) = (BTreeSet::new(), false);
     loop {
-        tokio::time::sleep(FILES_INTERVAL).await;
+        api_progress::next_period(FILES_INTERVAL).await;
         let pools = Arc::clone(&overview.read().pools);
         let additional = pools.iter().skip(1).flat_map(PoolOverview::shards);
         let missing: Vec<ShardId> = additional

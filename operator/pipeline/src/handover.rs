@@ -57,7 +57,7 @@ pub async fn run(
     let start = Instant::now();
     let mut timer = TransferTimer::default();
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        api_progress::next_period(INTERVAL).await;
         let problem = problem(&overview.read(), health.as_deref());
         // A replica without others keeps the leadership.
         let leads = node.leadership().borrow().leads

@@ -188,10 +188,8 @@ impl Pipeline {
         self.read_objects(&mut source).await;
         self.read_pool().await;
         self.metrics.overview.write().has_read_objects = true;
-        let mut ticks = tokio::time::interval(TICK);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut seconds = tokio::time::interval(Duration::from_secs(1));
-        seconds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut ticks = api_progress::periods(TICK);
+        let mut seconds = api_progress::periods(Duration::from_secs(1));
         let mut status_steps = tokio::time::interval(STATUS_PAUSE);
         status_steps.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut pace = Pace::default();

@@ -1,5 +1,6 @@
 //! Writes changed statuses to a folder or to the API server, beside the pipeline.
 
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -95,6 +96,8 @@ const FILES_MAX: usize = 1000;
 /// Shortest and longest pause after a failure that concerns all writes.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
+/// Longest wait for a change. A slow write that fails changes no status, but must be repeated.
+const REST_MAX: Duration = Duration::from_secs(1);
 
 /// Writes changed statuses for the lifetime of the process.
 pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
@@ -104,6 +107,15 @@ pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
         ticks.tick().await;
         if let Some(pause) = write_unsaved(&statuses, &sink).await {
             tokio::time::sleep(pause).await;
+        }
+        if !statuses.read().has_unsaved() {
+            tokio::select! {
+                // The changes that follow the first one join its write.
+                () = poll_fn(|context| statuses.write().poll_unsaved(context)) => {
+                    ticks.reset_after(sink.interval() / 2);
+                }
+                () = api_progress::next_period(REST_MAX) => {}
+            }
         }
     }
 }

@@ -24,7 +24,7 @@ pub(crate) async fn run(
 ) {
     let mut known = BTreeSet::new();
     loop {
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        api_progress::next_period(Duration::from_secs(1)).await;
         let leads = log.leadership().borrow().leads;
         let voters = log
             .status()

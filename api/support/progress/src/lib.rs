@@ -14,12 +14,14 @@
 //!
 //! `operator/design/0038-progress-of-threads.md` has the reasons.
 
+mod cadence;
 mod judge;
 mod kernel;
 mod pulse;
 mod runtime;
 mod watchdog;
 
+pub use cadence::{next_period, periods};
 pub use judge::{Cause, Kind, Stuck};
 pub use pulse::{BEAT_INTERVAL, beat, job, report_panicked_task, sleep, spawn, waiting};
 pub use runtime::{block_on, named, runtime, watched};

@@ -5,8 +5,9 @@ use std::io;
 use std::pin::Pin;
 
 use tokio::runtime::{Builder, Runtime};
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::MissedTickBehavior;
 
+use crate::cadence::{self, periods};
 use crate::judge::Kind;
 use crate::pulse::{self, BEAT_INTERVAL, Watch};
 use crate::watchdog::Deputy;
@@ -17,6 +18,7 @@ use crate::watchdog::Deputy;
 /// # Errors
 /// If a thread cannot be created.
 pub fn runtime(thread: Option<&str>) -> io::Result<Runtime> {
+    cadence::begin();
     let mut builder = Builder::new_multi_thread();
     if let Some(name) = thread {
         builder.worker_threads(1).thread_name(name);
@@ -43,14 +45,16 @@ pub fn runtime(thread: Option<&str>) -> io::Result<Runtime> {
 pub fn block_on<T>(runtime: &Runtime, main: impl Future<Output = T>) -> T {
     let _watch = Watch::begin(Kind::Control);
     let mut deputy = Deputy::default();
-    runtime.block_on(with_ticks(Box::pin(main), move || deputy.check()))
+    // After a pause of the process, two checks in quick succession would find no new round.
+    let missed = MissedTickBehavior::Delay;
+    runtime.block_on(with_ticks(Box::pin(main), missed, move || deputy.check()))
 }
 
 /// Runs a future that has its thread to itself. The thread beats while the future waits.
 ///
 /// Cancel safety: that of `future`.
 pub fn watched<F: Future>(future: F) -> impl Future<Output = F::Output> {
-    with_ticks(Box::pin(future), || {})
+    with_ticks(Box::pin(future), MissedTickBehavior::Skip, || {})
 }
 
 /// Runs a task of a [`runtime`]. Each poll is a beat, and a verdict during a poll names the task.
@@ -67,9 +71,13 @@ pub fn named<F: Future>(task: &'static str, future: F) -> impl Future<Output = F
     })
 }
 
-async fn with_ticks<F: Future>(mut future: Pin<Box<F>>, mut on_tick: impl FnMut()) -> F::Output {
-    let mut ticks = interval(BEAT_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+async fn with_ticks<F: Future>(
+    mut future: Pin<Box<F>>,
+    missed: MissedTickBehavior,
+    mut on_tick: impl FnMut(),
+) -> F::Output {
+    let mut ticks = periods(BEAT_INTERVAL);
+    ticks.set_missed_tick_behavior(missed);
     poll_fn(|context| {
         pulse::beat();
         while ticks.poll_tick(context).is_ready() {

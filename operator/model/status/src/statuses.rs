@@ -1,9 +1,11 @@
 //! The current status of each object. [pure]
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
 
 use api::{GatewayKey, Kind, ObjectKey};
-use api_compact::{SortedMap, SortedSet};
+use api_compact::{RecentValues, SortedMap, SortedSet};
 use serde_json::Value;
 
 use crate::defect::{Defect, defects, replaced_restrictions};
@@ -26,7 +28,9 @@ pub struct Change {
 #[derive(Debug, Default)]
 pub struct Statuses {
     /// Compressed JSON. A [`Value`] needs fifty times as much memory.
-    current: SortedMap<ObjectKey, Box<[u8]>>,
+    current: SortedMap<ObjectKey, Arc<Box<[u8]>>>,
+    /// The routes of a Gateway that were served together have equal statuses.
+    recent: RecentValues<Box<[u8]>>,
     /// The defects in `current`, so that a scrape does not read all statuses.
     failing: BTreeMap<ObjectKey, Vec<Defect>>,
     /// The same for [`replaced_restrictions`].
@@ -38,6 +42,8 @@ pub struct Statuses {
     set_gateways: SortedSet<ObjectKey>,
     /// What is written in place of a removal. Bound: the objects that exist.
     withdrawals: BTreeMap<ObjectKey, Value>,
+    /// The task that waits in [`Statuses::poll_unsaved`].
+    saver: Option<Waker>,
 }
 
 impl Statuses {
@@ -178,6 +184,23 @@ impl Statuses {
     /// Returns these statuses again from the next [`Statuses::take_unsaved`], because they could not be written.
     pub fn keep_unsaved(&mut self, objects: impl IntoIterator<Item = ObjectKey>) {
         self.unsaved.extend(objects);
+        if let Some(saver) = self.saver.take_if(|_| !self.unsaved.is_empty()) {
+            saver.wake();
+        }
+    }
+
+    /// Whether a status must be written.
+    pub fn has_unsaved(&self) -> bool {
+        !self.unsaved.is_empty() || self.has_backlog()
+    }
+
+    /// Ready while [`Statuses::has_unsaved`]. Only one task can wait.
+    pub fn poll_unsaved(&mut self, context: &Context<'_>) -> Poll<()> {
+        if self.has_unsaved() {
+            return Poll::Ready(());
+        }
+        self.saver = Some(context.waker().clone());
+        Poll::Pending
     }
 
     /// Sets the status of an object. Returns whether it has changed.
@@ -199,7 +222,7 @@ impl Statuses {
             return false;
         }
         self.store(key, &status);
-        self.unsaved.insert(key.clone());
+        self.keep_unsaved([key.clone()]);
         true
     }
 
@@ -217,7 +240,7 @@ impl Statuses {
         self.failing.remove(key);
         self.replaced.remove(key);
         if self.current.remove(key).is_some() {
-            self.unsaved.insert(key.clone());
+            self.keep_unsaved([key.clone()]);
         }
     }
 
@@ -253,7 +276,8 @@ impl Statuses {
 
     fn store(&mut self, key: &ObjectKey, status: &Value) {
         self.withdrawals.remove(key);
-        self.current.insert(key.clone(), pack(status));
+        let packed = self.recent.share(pack(status), Clone::clone);
+        self.current.insert(key.clone(), packed);
         match defects(status) {
             none if none.is_empty() => self.failing.remove(key),
             some => self.failing.insert(key.clone(), some),
@@ -281,12 +305,41 @@ fn value(packed: &[u8]) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicBool;
+    use std::sync::atomic::Ordering::Relaxed;
+    use std::task::Wake;
+
     use serde_json::json;
 
     use super::*;
 
     fn programmed(status: &str, reason: &str) -> Value {
         json!({"conditions": [{"type": "Programmed", "status": status, "reason": reason, "observedGeneration": 1}]})
+    }
+
+    #[test]
+    fn each_change_wakes_the_task_that_saves() {
+        struct Saver(AtomicBool);
+        impl Wake for Saver {
+            fn wake(self: Arc<Self>) {
+                self.0.store(true, Relaxed);
+            }
+        }
+        let changes: [fn(&mut Statuses, &ObjectKey); 3] = [
+            |statuses, key| assert!(statuses.set(key, programmed("True", "Programmed"), "t1")),
+            |statuses, key| statuses.keep_unsaved([key.clone()]),
+            Statuses::remove,
+        ];
+        let (mut statuses, saver) = (Statuses::default(), Arc::new(Saver(false.into())));
+        let waker = Waker::from(Arc::clone(&saver));
+        let context = Context::from_waker(&waker);
+        for change in changes {
+            assert!(statuses.poll_unsaved(&context).is_pending());
+            change(&mut statuses, &Kind::Gateway.object("a", "web"));
+            assert!(saver.0.swap(false, Relaxed));
+            assert!(statuses.poll_unsaved(&context).is_ready());
+            assert_eq!(statuses.take_unsaved().len(), 1);
+        }
     }
 
     #[test]

@@ -132,6 +132,19 @@ impl Core {
         self.set_election_timeout();
     }
 
+    /// How many of the next ticks only count, so that they need no wake-up of their own. A follower
+    /// gets those that last until the next heartbeat.
+    pub(crate) fn silent_ticks(&self) -> u32 {
+        let raft = &self.raw.raft;
+        let before_timeout = ELECTION_TICKS.saturating_sub(raft.election_elapsed + 1);
+        let before_heartbeat = if self.is_leader() {
+            HEARTBEAT_TICKS.saturating_sub(raft.heartbeat_elapsed() + 1)
+        } else {
+            HEARTBEAT_TICKS
+        };
+        before_timeout.min(before_heartbeat) as u32
+    }
+
     /// Processes a message from another member. Ignores an invalid one, as if the network had lost it.
     pub(crate) fn step(&mut self, message: Message) {
         // A forwarded proposal could not get a reply. Callers send proposals directly to the leader.

@@ -326,7 +326,7 @@ impl<O: Send + Clone + 'static> Node<O> {
         Some(self.published.now().saturating_sub(current_at))
     }
 
-    /// Returns the time since the last complete round of the thread began: about one tick, unless it hangs.
+    /// Returns the time since the last complete round of the thread began: at most three ticks, unless it hangs.
     pub fn since_last_round(&self) -> Duration {
         self.published
             .now()

@@ -189,7 +189,7 @@ impl Distributor {
     /// Sends the age of this replica's state to its shards, as long as the process runs. `state_age` returns `None` if it is unknown.
     pub async fn send_heartbeats(self, state_age: impl Fn() -> Option<Duration>) {
         while self.input(Input::Heartbeat(state_age())).await {
-            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+            api_progress::next_period(HEARTBEAT_INTERVAL).await;
         }
     }
 

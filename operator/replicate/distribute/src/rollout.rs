@@ -345,6 +345,14 @@ impl Rollout {
         effects
     }
 
+    /// Whether a deadline can pass before the next heartbeat.
+    pub(crate) fn has_deadlines(&self, now: Duration) -> bool {
+        self.grace.is_some()
+            || !self.unsettled.is_empty()
+            || self.lagging_fronts().next().is_some()
+            || self.endpoints.has_suspects(now)
+    }
+
     /// The shards that a Gateway's rollout waits for.
     fn awaited_shards(&self, progress: &Progress) -> Vec<ShardId> {
         let is_live = |shard: &ShardId| {

@@ -369,6 +369,11 @@ impl Streams {
         }
     }
 
+    /// Whether a hello or a resync request waits for its answer.
+    pub(crate) fn has_waiting(&self) -> bool {
+        !self.unanswered.is_empty() || !self.resyncs.is_empty()
+    }
+
     /// Answers new streams and resync requests, if all entries that the snapshot contains were processed.
     pub(crate) fn answer_waiting(&mut self, now: Duration) -> Vec<Event> {
         if self.unanswered.is_empty() && !self.resyncs.is_due(now) {

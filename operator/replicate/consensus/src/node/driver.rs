@@ -177,10 +177,21 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         published: &Published,
     ) -> Result<(), StoreError> {
         let mut next_tick = Instant::now() + self.config.tick;
-        while !self.round(queues.take(next_tick), &mut next_tick, published)? {
+        loop {
+            let silent = self.core.silent_ticks();
+            let input = queues.take(next_tick + self.config.tick * silent);
+            // Before the input: after a heartbeat, they would shorten the time that its lease relies on.
+            for _ in 0..silent {
+                if Instant::now() >= next_tick {
+                    self.tick();
+                    next_tick += self.config.tick;
+                }
+            }
+            if self.round(input, &mut next_tick, published)? {
+                return Ok(());
+            }
             api_progress::beat();
         }
-        Ok(())
     }
 
     /// Processes one input, and the tick if it is due. Returns whether the node stops.

@@ -10,7 +10,7 @@ use api_wire::delivery::Heartbeat;
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
-use super::{Config, Distributor, Input, Queued};
+use super::{Config, Distributor, HEARTBEAT_INTERVAL, Input, Queued};
 use crate::event::{AppliedEvent, Event, RolloutReport, placements};
 use crate::leader::Leader;
 use crate::metrics::Metrics;
@@ -19,8 +19,12 @@ use crate::replica_reports::{Replica, ReplicaReports};
 use crate::streams::{EarlyHellos, LostShard, Streams};
 use crate::view::ShardViews;
 
-/// Interval of deadline checks.
+/// Interval of deadline checks while something waits for one.
 const TICK: Duration = Duration::from_millis(100);
+/// Otherwise, each heartbeat is a tick, which saves a wake-up. This interval only bounds the wait for it.
+const TICK_AT_REST: Duration = HEARTBEAT_INTERVAL.saturating_add(TICK);
+/// Time after the last change in which the ticks stay frequent.
+const SETTLING: Duration = Duration::from_secs(1);
 /// Interval at which reports of Gateways that left a shard are removed.
 const CLEANUP: Duration = Duration::from_secs(60);
 /// The rollout's clock at the start. Greater than 0, so that changes from before the start have a time too.
@@ -38,6 +42,9 @@ pub(super) struct Task {
     /// Set while there is a relay to the leader.
     relay: Option<Relay>,
     cleaned_at: Duration,
+    ticked_at: Duration,
+    /// The last entry, or event of a shard other than its load.
+    changed_at: Duration,
     activate: mpsc::Sender<Vec<(GatewayKey, Revision)>>,
     reports: mpsc::Sender<RolloutReport>,
     heartbeat: Arc<RwLock<(Heartbeat, Instant)>>,
@@ -65,6 +72,8 @@ impl Task {
             leader: None,
             relay: None,
             cleaned_at: CLOCK_START,
+            ticked_at: CLOCK_START,
+            changed_at: CLOCK_START,
             activate,
             reports,
             heartbeat: Arc::clone(&distributor.heartbeat),
@@ -80,9 +89,13 @@ impl Task {
         mut inputs: mpsc::Receiver<Queued>,
         mut leading: watch::Receiver<(bool, u64)>,
     ) {
-        let mut ticks = tokio::time::interval(TICK);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
+            let interval = if self.is_at_rest() {
+                TICK_AT_REST
+            } else {
+                TICK
+            };
+            let until_tick = (self.ticked_at + interval).saturating_sub(self.now());
             let activate = self.activate.clone();
             let relay = self.relay.as_ref().filter(|relay| relay.has_events());
             let relay = relay.map(Relay::sender);
@@ -108,7 +121,7 @@ impl Task {
                     self.relay.take_if(|relay| !relay.flush());
                     continue;
                 }
-                _ = ticks.tick() => self.tick().await,
+                () = sleep_unless_due(until_tick) => self.tick().await,
             }
             let now = self.now();
             let events = self.streams.answer_waiting(now);
@@ -127,8 +140,17 @@ impl Task {
         CLOCK_START + self.started.elapsed()
     }
 
+    /// Whether no deadline is near.
+    fn is_at_rest(&self) -> bool {
+        let (now, leader) = (self.now(), self.leader.as_ref());
+        now > self.changed_at + SETTLING
+            && !self.streams.has_waiting()
+            && !leader.is_some_and(|leader| leader.rollout.has_deadlines(now))
+    }
+
     async fn tick(&mut self) {
         let now = self.now();
+        self.ticked_at = now;
         let events = self.streams.tick(now);
         self.local_events(events).await;
         *self.lost_shards.write() = self.streams.lost_shards();
@@ -150,6 +172,7 @@ impl Task {
     }
 
     async fn lead(&mut self, leads: bool) {
+        self.changed_at = self.now();
         self.streams.lead(leads);
         self.views.set_leads(leads);
         let led = self.leader.take().is_some();
@@ -181,6 +204,7 @@ impl Task {
         let now = self.now();
         let events = match input {
             Input::Applied(event) => {
+                self.changed_at = now;
                 let events = self.streams.applied(&event, now);
                 self.applied(&event, now).await;
                 events
@@ -193,6 +217,9 @@ impl Task {
             }
             Input::Heartbeat(age) => {
                 *self.heartbeat.write() = (self.streams.send_heartbeat(age, now), Instant::now());
+                if self.is_at_rest() {
+                    self.tick().await;
+                }
                 Vec::new()
             }
             Input::Admit(shards) => {
@@ -311,6 +338,9 @@ impl Task {
     /// Processes an event of a replica's shards.
     async fn event(&mut self, replica: Replica, event: Event) {
         let now = self.now();
+        if !matches!(event, Event::Load(..)) {
+            self.changed_at = now;
+        }
         for event in self.shard_states.apply(replica, event) {
             let streams = &self.streams;
             self.views
@@ -319,6 +349,13 @@ impl Task {
                 leader.event(event, now).await;
             }
         }
+    }
+}
+
+/// A timer of length 0 waits for the next millisecond, so constant inputs could always overtake it.
+async fn sleep_unless_due(time: Duration) {
+    if !time.is_zero() {
+        tokio::time::sleep(time).await;
     }
 }
 

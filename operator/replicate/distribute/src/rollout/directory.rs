@@ -355,9 +355,7 @@ impl Rollout {
 
     /// Continues all directories that are not propagated, and checks their deadlines.
     pub(super) fn check_directories(&mut self, now: Duration) -> Vec<Effect> {
-        let fronts = self.directories.fronts.iter();
-        let fronts = fronts.filter(|(_, front)| front.propagated < front.changed);
-        let fronts: Vec<GatewayKey> = fronts.map(|(key, _)| key.clone()).collect();
+        let fronts: Vec<GatewayKey> = self.lagging_fronts().cloned().collect();
         let mut effects = Vec::new();
         for front in &fronts {
             effects.extend(self.advance(front, now));
@@ -368,6 +366,13 @@ impl Rollout {
             }
         }
         effects
+    }
+
+    /// The fronts whose newest directory is not propagated.
+    pub(super) fn lagging_fronts(&self) -> impl Iterator<Item = &GatewayKey> {
+        let fronts = self.directories.fronts.iter();
+        let fronts = fronts.filter(|(_, front)| front.propagated < front.changed);
+        fronts.map(|(key, _)| key)
     }
 
     /// Fences the shards that have missed the deadline, or reports that too few have answered.

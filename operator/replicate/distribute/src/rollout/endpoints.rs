@@ -56,6 +56,12 @@ impl Endpoints {
         self.heard_at.contains_key(&shard) && !self.unheard.contains(&shard)
     }
 
+    /// Whether a shard is unconfirmed, or its reports are late and will soon be overdue.
+    pub(super) fn has_suspects(&self, now: Duration) -> bool {
+        let mut late = overdue(&self.heard_at, now + 2 * CHECK_INTERVAL);
+        !self.unconfirmed_since.is_empty() || late.any(|shard| !self.unheard.contains(&shard))
+    }
+
     /// Returns whether the silent shards have changed.
     fn update_silent(&mut self, live: &BTreeSet<ShardId>, now: Duration) -> bool {
         let shards = BTreeSet::from_iter(overdue(&self.heard_at, now));

@@ -127,6 +127,23 @@ fn a_silent_shard_is_fenced_after_the_deadline_and_returns_when_it_answers() {
 }
 
 #[test]
+fn only_a_change_or_a_late_report_needs_frequent_ticks() {
+    let (mut rollout, second) = (serving(), |count: u32| 1000 * count * MS);
+    for shard in [0, 1] {
+        rollout
+            .endpoints
+            .heard_at
+            .insert(ShardId(shard), second(60));
+    }
+    rollout.tick(second(60));
+    rollout.endpoint_reports(second(60));
+    let is_due = [61, 62, 63, 64].map(|at| rollout.has_deadlines(second(at)));
+    assert_eq!(is_due, [false, false, true, true]);
+    commit(&mut rollout, 9, second(61));
+    assert!(rollout.has_deadlines(second(61)));
+}
+
+#[test]
 fn no_shard_is_fenced_when_most_are_silent_and_this_is_reported_once() {
     let mut rollout = rollout(3);
     commit(&mut rollout, 5, MS);

@@ -83,6 +83,11 @@ impl ResyncQueue {
         self.due.values().any(|at| *at <= now)
     }
 
+    /// Whether no item waits.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.due.is_empty()
+    }
+
     /// Takes the items that are due. The facts of a shard come before its Gateways.
     pub(crate) fn take(&mut self, now: Duration) -> Vec<Resync> {
         let later = self.due.iter().filter(|(_, at)| **at > now);

@@ -90,7 +90,7 @@ async fn send_to(
         message(from_follower::Message::Event(to_wire(sequence, event)))
     });
     let states = futures::stream::unfold(Arc::clone(replicas), async |replicas| {
-        tokio::time::sleep(STATE_INTERVAL).await;
+        api_progress::next_period(STATE_INTERVAL).await;
         Some((state_to_wire(replicas.own()), replicas))
     });
     let states = states.map(move |state| Some(message(from_follower::Message::State(state))));

@@ -125,7 +125,7 @@ impl Reporter {
     async fn run(mut self, failures: SharedFailures<String>, leads: watch::Receiver<bool>) {
         let mut reported = Vec::new();
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            api_progress::next_period(INTERVAL).await;
             failures.expire();
             let failed = failures.failed(|_| None);
             if *leads.borrow() || failed == reported {

@@ -91,8 +91,7 @@ impl Actor {
         let mut shards_listed_at = None;
         let mut writes = FuturesUnordered::new();
         let mut zones = FuturesUnordered::new();
-        let mut listings = tokio::time::interval(LISTING_INTERVAL);
-        listings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut listings = api_progress::periods(LISTING_INTERVAL);
         loop {
             for node in self.state.start_zone_lookups() {
                 zones.push(read_zone(self.api_server.client(), node));

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use parking_lot::RwLock;
@@ -480,4 +481,21 @@ fn a_node_with_a_second_membership_change_uses_the_first() {
     assert!(!can_lose_a_committed_change());
     let with_fault = mutation::with(Some(Mutation::ForgetCommit), can_lose_a_committed_change);
     assert!(with_fault, "the test does not detect the fault");
+}
+
+#[test]
+fn a_tick_without_a_wake_up_starts_no_election() {
+    let disk = FakeDisk::default();
+    let mut node = Process::start_with_voters(&disk, 100, vec![1, 2, 3]).unwrap();
+    let (mut silent, mut sent) = (0, 0);
+    for _ in 0..100 {
+        let is_silent = node.driver.core.silent_ticks() > 0;
+        node.driver.tick();
+        node.driver.process_ready().unwrap();
+        let messages = &node.driver.metrics.messages_out;
+        let has_sent = std::mem::replace(&mut sent, messages.load(Relaxed)) < sent;
+        assert!(!(is_silent && has_sent));
+        silent += u32::from(is_silent);
+    }
+    assert!(sent > 0 && silent > 40, "{sent} {silent}");
 }
