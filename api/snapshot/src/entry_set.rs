@@ -96,7 +96,7 @@ impl EntrySet {
             self.chunks.remove(chunk.first_key());
         }
         self.chunks
-            .extend(Chunk::changed(chunk.as_ref(), key, value));
+            .extend(Chunk::after_change(chunk.as_ref(), key, value));
     }
 
     /// The chunk that has a key, or can take it. A large entry is never copied for a neighbour.

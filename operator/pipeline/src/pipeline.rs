@@ -190,6 +190,8 @@ impl Pipeline {
         self.metrics.overview.write().has_read_objects = true;
         let mut ticks = api_progress::periods(TICK);
         let mut seconds = api_progress::periods(Duration::from_secs(1));
+        // The autoscaler counts its samples, so two must not read the same reports.
+        seconds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut status_steps = tokio::time::interval(STATUS_PAUSE);
         status_steps.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut pace = Pace::default();

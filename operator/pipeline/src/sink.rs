@@ -105,10 +105,11 @@ pub async fn save_statuses(statuses: Arc<RwLock<Statuses>>, sink: Sink) {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
+        let is_at_rest = !statuses.read().has_unsaved();
         if let Some(pause) = write_unsaved(&statuses, &sink).await {
             tokio::time::sleep(pause).await;
         }
-        if !statuses.read().has_unsaved() {
+        if is_at_rest {
             tokio::select! {
                 // The changes that follow the first one join its write.
                 () = poll_fn(|context| statuses.write().poll_unsaved(context)) => {

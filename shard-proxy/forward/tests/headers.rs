@@ -1,6 +1,6 @@
 //! Headers: those that clients must not send, those that filters must not change, and their number.
 
-use crate::support::{Scripted, Shard, block_on, listener, rule, status};
+use crate::support::{Scripted, Shard, block_on, listener, rule, status, wait_for};
 use api_snapshot::config::{Filter, HeaderChanges, ListenerSpec, NameValue, Redirect, ValueMatch};
 use api_snapshot::facts::BackendProtocol;
 use api_telemetry::names;
@@ -228,6 +228,14 @@ fn a_body_without_its_declared_coding_is_delivered_and_counted() {
         assert_eq!(status(&response), 200, "{response}");
         assert!(response.ends_with("<p>a plain page</p>\n"), "{response}");
     }
+    let crashed = Scripted::answering("HTTP/1.1 500 Oops\r\ncontent-length: 5\r\n\r\nplain");
+    shard.backend("a", BackendProtocol::Http1, &[crashed.address]);
+    // The error of the backend says more.
+    wait_for(|| {
+        let counted = shard.counter(names::REQUEST_FAILURES, "WCE");
+        (counted == 2 && status(&client.get("/identity")) == 500).then_some(())
+    });
+    assert_eq!(status(&client.get("/gzip")), 500);
     // The shard has counted each earlier request of the connection.
     client.get("/identity");
     assert_eq!(shard.counter(names::REQUEST_FAILURES, "WCE"), 2);

@@ -22,7 +22,11 @@ struct Framed<'a> {
 
 impl Chunk {
     /// The chunks that replace `chunk` if a key gets a value, or with `None` is removed.
-    pub(super) fn changed(chunk: Option<&Self>, key: &[u8], value: Option<&[u8]>) -> Vec<Self> {
+    pub(super) fn after_change(
+        chunk: Option<&Self>,
+        key: &[u8],
+        value: Option<&[u8]>,
+    ) -> Vec<Self> {
         let old = chunk.map_or(&[][..], |chunk| &chunk.0);
         let earlier = frames(old).take_while(|entry| entry.key < key);
         let (before, rest) = old.split_at(earlier.map(|entry| entry.len()).sum());

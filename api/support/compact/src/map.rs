@@ -13,13 +13,13 @@ pub use self::iter::{Iter, Range};
 /// Entries of one chunk. An insertion moves half of them.
 const CHUNK_MAX: usize = 64;
 
-/// An ordered map with the methods of `BTreeMap`.
+/// An ordered map with the usual methods of `BTreeMap`.
 ///
 /// Cost: a search is O(log n). One insertion in 32 also moves the list of the chunks, which takes
 /// about 10 µs with a million entries.
 #[derive(Clone)]
 pub struct SortedMap<K, V> {
-    /// None is empty.
+    /// No chunk is empty.
     chunks: Vec<Vec<(K, V)>>,
     len: usize,
 }

@@ -7,7 +7,7 @@ use foldhash::fast::FixedState;
 
 use crate::SortedMap;
 
-/// Bound: 256 slots. A new value replaces the one in its slot, so a miss costs only its memory.
+/// Bound: 256 slots. A new value replaces the one in its slot, which is then no longer shared.
 /// The references are weak, so that nothing of a deleted object stays.
 #[derive(Debug)]
 pub struct RecentValues<T>(SortedMap<u8, Weak<T>>);

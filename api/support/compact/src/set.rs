@@ -10,7 +10,7 @@ use crate::map::{Iter, Range, SortedMap};
 /// Turns the entries of the inner map into the items of the set.
 type Items<'a, I, T> = Map<I, fn((&'a T, &'a ())) -> &'a T>;
 
-/// An ordered set with the methods of `BTreeSet`, and the costs of [`SortedMap`].
+/// An ordered set with the usual methods of `BTreeSet`, and the costs of [`SortedMap`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct SortedSet<T>(SortedMap<T, ()>);
 

@@ -181,7 +181,7 @@ impl Statuses {
         !self.backlog.is_empty()
     }
 
-    /// Returns these statuses again from the next [`Statuses::take_unsaved`], because they could not be written.
+    /// Marks statuses for the next [`Statuses::take_unsaved`], because they have changed or could not be written.
     pub fn keep_unsaved(&mut self, objects: impl IntoIterator<Item = ObjectKey>) {
         self.unsaved.extend(objects);
         if let Some(saver) = self.saver.take_if(|_| !self.unsaved.is_empty()) {

@@ -56,7 +56,7 @@ impl Room {
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
     admitted: SortedMap<QuotaObject, Arc<Room>>,
-    /// All routes of a tenant take the same.
+    /// All routes of a tenant have an equal [`Room`].
     recent_rooms: RecentValues<Room>,
     /// The admitted hosts of Ingresses, by their [`host_id`].
     hosts: Multimap<String, GatewayKey>,

@@ -132,9 +132,9 @@ impl Core {
         self.set_election_timeout();
     }
 
-    /// How many of the next ticks only count, so that they need no wake-up of their own. A follower
-    /// gets those that last until the next heartbeat.
-    pub(crate) fn silent_ticks(&self) -> u32 {
+    /// How many of the next ticks send no message and start no election, so that they can run
+    /// later. A follower defers at most as many as lie between two heartbeats.
+    pub(crate) fn deferrable_ticks(&self) -> u32 {
         let raft = &self.raw.raft;
         let before_timeout = ELECTION_TICKS.saturating_sub(raft.election_elapsed + 1);
         let before_heartbeat = if self.is_leader() {

@@ -134,7 +134,7 @@ pub fn start_stepped<S: StateMachine + Sync>(
         let (StopGuard { queues, published }, now) = (&guard, Instant::now());
         let has_work = now >= next_tick || !queues.is_empty();
         if has_work {
-            driver.round(queues.take(now), &mut next_tick, published)?;
+            driver.round(queues.take(now, now), &mut next_tick, published)?;
         }
         Ok(has_work)
     };

@@ -320,7 +320,7 @@ impl Rollout {
         }
     }
 
-    /// Continues the rollouts of the next [`CHECKS_MAX`] unsettled Gateways, and checks their deadlines. Called every 100 ms.
+    /// Continues the rollouts of the next [`CHECKS_MAX`] unsettled Gateways, and checks their deadlines. Called every 100 ms, or every 500 ms without deadlines.
     pub fn tick(&mut self, now: Duration) -> Vec<Effect> {
         let mut effects = Vec::new();
         self.grace.take_if(|until| now >= *until);
@@ -345,7 +345,7 @@ impl Rollout {
         effects
     }
 
-    /// Whether a deadline can pass before the next heartbeat.
+    /// Whether something waits for a deadline, so that [`Rollout::tick`] must be called often.
     pub(crate) fn has_deadlines(&self, now: Duration) -> bool {
         self.grace.is_some()
             || !self.unsettled.is_empty()

@@ -26,7 +26,7 @@ const EXAMINED_ROUTES: SlotLimits = SlotLimits {
     total_max: 4096,
 };
 
-/// The health of a Gateway examines only the routes with this part of its requests, so at most 50.
+/// The health of a Gateway examines only routes with at least this part of its requests: at most 50 routes.
 const EXAMINED_SHARE_MIN: f64 = 0.02;
 
 /// What the texts of a list of problems may name.
@@ -99,7 +99,8 @@ impl Inspector {
     }
 }
 
-/// The findings of an object, the worst first. Cost: O(outcomes of the object and of its Gateways' listeners).
+/// The findings of an object, the worst first. Cost: O(outcomes of the object and of its Gateways' listeners),
+/// and for a Gateway O([`EXAMINED_ROUTES`]).
 pub(crate) fn findings(objects: &Objects<'_>, scope: &Scope, key: &ObjectKey) -> Vec<Finding> {
     let mut all = own_findings(objects, scope, key);
     let inherited = inherited(objects, scope, key).into_iter();
@@ -388,16 +389,21 @@ fn of_all_routes(objects: &Objects<'_>, gateway: &GatewayKey) -> Option<Finding>
     })
 }
 
-/// A warning for the problems that are no failures, such as a rate limit or a redirect loop. The
-/// problems of a guest's routes are not the Gateway owner's to see.
+/// A warning if most requests are for routes with a problem. That need not be a failure: it can be a
+/// rate limit or a redirect loop. The owner of the Gateway may not see the problems of a guest.
 fn of_own_routes(objects: &Objects<'_>, gateway: &GatewayKey) -> Option<Finding> {
     let recent = objects.planner.recent_requests();
     let total = Some(recent.of_gateway(gateway).total).filter(|total| *total > 0.0)?;
-    let routes = objects.index().routes_of_gateway(gateway);
+    let routes = objects
+        .index()
+        .routes_of_gateway(gateway)
+        .take(EXAMINED_ROUTES.per_owner_max);
     let own = routes.filter(|route| route.namespace == gateway.namespace);
     let rates: BTreeMap<_, _> = own
         .map(|route| (route, recent.of_route(route, Some(gateway)).total))
         .filter(|(_, rate)| *rate >= EXAMINED_SHARE_MIN * total)
+        // The problem of a route with clients on another Gateway can be only theirs.
+        .filter(|(route, rate)| *rate >= recent.of_route(route, None).total)
         .map(|(route, rate)| (Subject::route(route), rate))
         .collect();
     let scope = Scope::All.only(&gateway.namespace);

@@ -46,6 +46,8 @@ pub(crate) struct RequestRecord {
     bytes_sent: u64,
     /// What the head of the response says about its body, until the first bytes were compared.
     declared_coding: Option<DeclaredCoding>,
+    /// It becomes the cause only at the end, so that it hides no other one.
+    has_wrong_coding: bool,
     /// For the response, if the socket is shared with the streams of other tenants.
     pub(crate) throttle: Throttle,
     /// Whether the request is a gRPC call. If the proxy ends it, `status` is the HTTP status that other requests get, although the client
@@ -160,6 +162,7 @@ impl RequestRecord {
             cause: None,
             bytes_sent: 0,
             declared_coding: None,
+            has_wrong_coding: false,
             throttle: Throttle::default(),
             is_grpc,
             grpc_status: None,
@@ -221,10 +224,8 @@ impl RequestRecord {
     pub(crate) fn check_coding(&mut self, data: &[u8]) {
         if let Some(coding) = self.declared_coding {
             self.declared_coding = None;
-            // Earlier bytes can have passed through a pipe.
-            if self.bytes_sent == 0 && coding.is_refuted_by(data) {
-                self.cause.get_or_insert(Cause::WrongCoding);
-            }
+            // If the first bytes were spliced, this process has not seen them.
+            self.has_wrong_coding = self.bytes_sent == 0 && coding.is_refuted_by(data);
         }
     }
 
@@ -506,6 +507,9 @@ impl Drop for RequestRecord {
             self.set_latency(now);
             client_left()
         });
+        if self.has_wrong_coding && status.is_success() && !self.is_grpc {
+            self.cause.get_or_insert(Cause::WrongCoding);
+        }
         let connection = &*self.connection;
         if self.cause == Some(Cause::DownstreamClosed) && connection.state.is_cut_off() {
             self.cause = Some(Cause::CutOff);

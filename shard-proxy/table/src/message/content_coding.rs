@@ -9,19 +9,22 @@ use http::header::CONTENT_ENCODING;
 use super::list_header::elements;
 use crate::head::Headers;
 
-/// A compressed stream has no run of this many printable bytes at its start: the header of a stored
-/// block is not printable, and other blocks look random.
+/// Brotli has no magic number. But the header of a stored block is not printable, and about two in
+/// ten million other streams begin with so many printable bytes.
 const TEXT_BYTES_MIN: usize = 16;
+/// Bytes that are compared if they have arrived, which makes such a mistake rarer still.
+const TEXT_BYTES_MAX: usize = 64;
 
-/// The outermost coding of a body.
+/// The outermost coding of a body. `deflate` is missing: servers send it with or without a header,
+/// and it can look like text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeclaredCoding {
     /// RFC 1952.
     Gzip,
     /// RFC 8878.
     Zstd,
-    /// Brotli has no magic number, and servers send deflate with or without one.
-    WithoutMagic,
+    /// RFC 7932.
+    Brotli,
 }
 
 impl DeclaredCoding {
@@ -39,8 +42,7 @@ impl DeclaredCoding {
             ("gzip", Self::Gzip),
             ("x-gzip", Self::Gzip),
             ("zstd", Self::Zstd),
-            ("br", Self::WithoutMagic),
-            ("deflate", Self::WithoutMagic),
+            ("br", Self::Brotli),
         ];
         let mut codings = codings.into_iter();
         let found = codings.find(|(known, _)| name.eq_ignore_ascii_case(known.as_bytes()));
@@ -55,10 +57,10 @@ impl DeclaredCoding {
             // A skippable frame.
             (Self::Zstd, [0x50..=0x5f, rest @ ..]) => !agrees(rest, &[0x2a, 0x4d, 0x18]),
             (Self::Zstd, _) => !agrees(start, &[0x28, 0xb5, 0x2f, 0xfd]),
-            (Self::WithoutMagic, _) => start.get(..TEXT_BYTES_MIN).is_some_and(|bytes| {
+            (Self::Brotli, _) => {
                 let is_text = |byte: &u8| matches!(byte, b' '..=b'~' | b'\r' | b'\n');
-                bytes.iter().all(is_text)
-            }),
+                start.len() >= TEXT_BYTES_MIN && start.iter().take(TEXT_BYTES_MAX).all(is_text)
+            }
         }
     }
 }
@@ -83,7 +85,7 @@ mod tests {
 
     #[test]
     fn text_refutes_each_known_coding() {
-        for name in ["gzip", "X-GZip", "zstd", "br", "deflate", "other, gzip"] {
+        for name in ["gzip", "X-GZip", "zstd", "br", "other, gzip"] {
             assert!(is_refuted(200, &[name], TEXT), "{name}");
         }
         assert!(is_refuted(200, &["zstd"], b"\x1f\x8b\x08"));
@@ -100,7 +102,7 @@ mod tests {
             (&["zstd"], b"\x5e\x2a\x4d\x18".to_vec()),
             (&["br"], stored(b"\x0b\x11\x80")),
             (&["br"], b";".to_vec()),
-            (&["deflate"], stored(b"\x01\x23\x00\xdc\xff")),
+            (&["deflate"], TEXT.to_vec()),
             (&["gzip", "br"], stored(b"\x0b\x11\x80")),
             (&["identity"], TEXT.to_vec()),
             (&["gzip, aws-chunked"], TEXT.to_vec()),

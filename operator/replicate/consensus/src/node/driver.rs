@@ -178,10 +178,11 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     ) -> Result<(), StoreError> {
         let mut next_tick = Instant::now() + self.config.tick;
         loop {
-            let silent = self.core.silent_ticks();
-            let input = queues.take(next_tick + self.config.tick * silent);
-            // Before the input: after a heartbeat, they would shorten the time that its lease relies on.
-            for _ in 0..silent {
+            let deferred = self.core.deferrable_ticks();
+            let input = queues.take(next_tick + self.config.tick * deferred, next_tick);
+            // Deferred ticks run before the input. After a heartbeat, they would let a follower vote
+            // while the leader's lease lasts.
+            for _ in 0..deferred {
                 if Instant::now() >= next_tick {
                     self.tick();
                     next_tick += self.config.tick;

@@ -170,8 +170,9 @@ impl<O> Queues<O> {
         self.state.lock().is_empty()
     }
 
-    /// Waits for input or until `deadline`, and takes the next input from the queues.
-    pub(super) fn take(&self, deadline: Instant) -> Input<O> {
+    /// Waits for input or until `deadline`, and takes the next input from the queues. During a
+    /// graceful stop, it waits only until `deadline_of_stop`.
+    pub(super) fn take(&self, deadline: Instant, deadline_of_stop: Instant) -> Input<O> {
         let mut state = self.state.lock();
         while state.is_empty() && state.stop == Stop::No {
             if self.changed.wait_until(&mut state, deadline).timed_out() {
@@ -180,7 +181,7 @@ impl<O> Queues<O> {
         }
         // During a transfer of leadership, the thread waits for messages and ticks. Without this wait, it would spin.
         if state.is_empty() && state.stop == Stop::Graceful {
-            self.changed.wait_until(&mut state, deadline);
+            self.changed.wait_until(&mut state, deadline_of_stop);
         }
         let messages = state.messages.len().min(MESSAGES_MAX);
         let messages: Vec<_> = state.messages.drain(..messages).collect();

@@ -21,7 +21,7 @@ use crate::view::ShardViews;
 
 /// Interval of deadline checks while something waits for one.
 const TICK: Duration = Duration::from_millis(100);
-/// Otherwise, each heartbeat is a tick, which saves a wake-up. This interval only bounds the wait for it.
+/// At rest, each heartbeat is a tick, which saves a wake-up. This is the longest wait for one.
 const TICK_AT_REST: Duration = HEARTBEAT_INTERVAL.saturating_add(TICK);
 /// Time after the last change in which the ticks stay frequent.
 const SETTLING: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub(super) struct Task {
     relay: Option<Relay>,
     cleaned_at: Duration,
     ticked_at: Duration,
-    /// The last entry, or event of a shard other than its load.
+    /// The last entry, or the last event of a shard other than the load of a running one.
     changed_at: Duration,
     activate: mpsc::Sender<Vec<(GatewayKey, Revision)>>,
     reports: mpsc::Sender<RolloutReport>,
@@ -338,7 +338,7 @@ impl Task {
     /// Processes an event of a replica's shards.
     async fn event(&mut self, replica: Replica, event: Event) {
         let now = self.now();
-        if !matches!(event, Event::Load(..)) {
+        if !matches!(&event, Event::Load(_, load) if !load.usage.is_stopping) {
             self.changed_at = now;
         }
         for event in self.shard_states.apply(replica, event) {

@@ -58,6 +58,7 @@ impl Endpoints {
 
     /// Whether a shard is unconfirmed, or its reports are late and will soon be overdue.
     pub(super) fn has_suspects(&self, now: Duration) -> bool {
+        // Two checks early, so that the frequent ticks have begun before the check that finds it.
         let mut late = overdue(&self.heard_at, now + 2 * CHECK_INTERVAL);
         !self.unconfirmed_since.is_empty() || late.any(|shard| !self.unheard.contains(&shard))
     }

@@ -487,15 +487,15 @@ fn a_node_with_a_second_membership_change_uses_the_first() {
 fn a_tick_without_a_wake_up_starts_no_election() {
     let disk = FakeDisk::default();
     let mut node = Process::start_with_voters(&disk, 100, vec![1, 2, 3]).unwrap();
-    let (mut silent, mut sent) = (0, 0);
+    let (mut deferred, mut sent) = (0, 0);
     for _ in 0..100 {
-        let is_silent = node.driver.core.silent_ticks() > 0;
+        let is_deferred = node.driver.core.deferrable_ticks() > 0;
         node.driver.tick();
         node.driver.process_ready().unwrap();
         let messages = &node.driver.metrics.messages_out;
         let has_sent = std::mem::replace(&mut sent, messages.load(Relaxed)) < sent;
-        assert!(!(is_silent && has_sent));
-        silent += u32::from(is_silent);
+        assert!(!(is_deferred && has_sent));
+        deferred += u32::from(is_deferred);
     }
-    assert!(sent > 0 && silent > 40, "{sent} {silent}");
+    assert!(sent > 0 && deferred > 40, "{sent} {deferred}");
 }
