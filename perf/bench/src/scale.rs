@@ -109,7 +109,7 @@ fn one_replica(system: &mut System, options: Options, start: Instant) -> anyhow:
     row(
         "cold start until all is served",
         &seconds(cold_start),
-        "goal: 15 s",
+        "20 s; 10 s",
     );
     system.wait_until_idle()?;
     row(
@@ -187,7 +187,7 @@ fn memory(system: &System) {
     row(
         "RSS of the operator",
         &format!("{operator:.0} MiB"),
-        "700; 500",
+        "450; 300",
     );
     row("RSS of each shard", &shards_memory(system), "100; 70");
 }
@@ -341,7 +341,7 @@ fn new_leader(system: &mut System, workload: Workload) -> anyhow::Result<()> {
     row(
         "RSS of the leader of three replicas",
         &format!("{rss:.0} MiB"),
-        "700; 500",
+        "450; 300",
     );
     peaks(system, leader, "since the cold start of three replicas")?;
     let start = Instant::now();
