@@ -119,9 +119,19 @@ impl Headers {
     }
 
     /// The value of the first line with a name.
-    #[inline]
+    #[inline(always)] // most names are constant and absent, and then cost only the test of one bit
     pub fn get(&self, name: impl AsName) -> Option<Value<'_>> {
-        self.get_all(name).next()
+        let name = name.as_name();
+        let store = self.0.as_deref()?;
+        store.may_have(name.tag()).then(|| self.search(name))?
+    }
+
+    #[inline(never)]
+    fn search(&self, name: Name<'_>) -> Option<Value<'_>> {
+        let ((text, lines), tag) = (self.parts(), name.tag());
+        let mut lines = lines.iter();
+        let line = lines.find(|line| line.tag == tag && line.name(text) == name)?;
+        Some(line.value(text))
     }
 
     /// The values of all lines with a name.
