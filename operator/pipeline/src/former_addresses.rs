@@ -88,7 +88,7 @@ impl Pipeline {
         };
         let ours = self.status.statuses.read().get(object).unwrap_or_default();
         let Some(stored) = api.status_writer.stored(object) else {
-            self.status.statuses.write().keep_unsaved([object.clone()]);
+            self.status.statuses.write().mark_unsaved([object.clone()]);
             return false;
         };
         // Another controller can own the status of an Ingress.

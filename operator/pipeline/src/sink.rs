@@ -136,7 +136,7 @@ pub async fn write_unsaved(statuses: &RwLock<Statuses>, sink: &Sink) -> Option<D
         } = sink.write(unsaved).await;
         let pause = (!failed.is_empty()).then(|| retry_after.clamp(PAUSE_MIN, PAUSE_MAX));
         let mut statuses = statuses.write();
-        statuses.keep_unsaved(failed.into_iter().chain(delayed));
+        statuses.mark_unsaved(failed.into_iter().chain(delayed));
         if pause.is_some() || matches!(sink, Sink::Kube(_)) || !statuses.has_backlog() {
             return pause;
         }

@@ -140,7 +140,7 @@ fn rewrite_kinds(statuses: &mut Statuses, kinds: &BTreeSet<Kind>) {
     }
     let has_kind = |key: &&ObjectKey| Kind::of(key).is_some_and(|kind| kinds.contains(&kind));
     let keys: Vec<ObjectKey> = statuses.objects().filter(has_kind).cloned().collect();
-    statuses.keep_unsaved(keys);
+    statuses.mark_unsaved(keys);
 }
 
 /// Writes the statuses again that another client changed.
@@ -157,5 +157,5 @@ fn restore_changed(
             schemas.differs(&key, &status, &ours).then_some(key)
         })
         .collect();
-    statuses.keep_unsaved(changed);
+    statuses.mark_unsaved(changed);
 }

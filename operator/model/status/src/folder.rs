@@ -91,7 +91,7 @@ impl StatusFolder {
     }
 
     /// Writes or removes files, each atomically. Returns the statuses that could not be written, for
-    /// [`crate::Statuses::keep_unsaved`].
+    /// [`crate::Statuses::mark_unsaved`].
     pub fn write(&self, changes: Vec<Change>) -> Vec<WriteError> {
         let mut errors = Vec::new();
         for Change { object, status } in changes {
@@ -264,7 +264,7 @@ mod tests {
         assert!(statuses.get(&key("shop")).is_some());
         // It is written as soon as the folder is writable.
         assert!(statuses.take_unsaved().is_empty());
-        statuses.keep_unsaved(errors.iter().map(|error| error.object().clone()));
+        statuses.mark_unsaved(errors.iter().map(|error| error.object().clone()));
         fs::remove_file(root.path().join("HTTPRoute")).unwrap();
         assert!(folder.write(statuses.take_unsaved()).is_empty());
         assert_eq!(folder.read().unwrap().objects().count(), 1);

@@ -182,7 +182,7 @@ impl Statuses {
     }
 
     /// Marks statuses for the next [`Statuses::take_unsaved`], because they have changed or could not be written.
-    pub fn keep_unsaved(&mut self, objects: impl IntoIterator<Item = ObjectKey>) {
+    pub fn mark_unsaved(&mut self, objects: impl IntoIterator<Item = ObjectKey>) {
         self.unsaved.extend(objects);
         if let Some(saver) = self.saver.take_if(|_| !self.unsaved.is_empty()) {
             saver.wake();
@@ -222,7 +222,7 @@ impl Statuses {
             return false;
         }
         self.store(key, &status);
-        self.keep_unsaved([key.clone()]);
+        self.mark_unsaved([key.clone()]);
         true
     }
 
@@ -240,7 +240,7 @@ impl Statuses {
         self.failing.remove(key);
         self.replaced.remove(key);
         if self.current.remove(key).is_some() {
-            self.keep_unsaved([key.clone()]);
+            self.mark_unsaved([key.clone()]);
         }
     }
 
@@ -327,7 +327,7 @@ mod tests {
         }
         let changes: [fn(&mut Statuses, &ObjectKey); 3] = [
             |statuses, key| assert!(statuses.set(key, programmed("True", "Programmed"), "t1")),
-            |statuses, key| statuses.keep_unsaved([key.clone()]),
+            |statuses, key| statuses.mark_unsaved([key.clone()]),
             Statuses::remove,
         ];
         let (mut statuses, saver) = (Statuses::default(), Arc::new(Saver(false.into())));

@@ -86,7 +86,7 @@ pub struct Translation {
     /// The Gateway that has the status of each ListenerSet.
     listener_sets: BTreeMap<ListenerSetKey, GatewayKey>,
     routes: SortedMap<RouteKey, TranslatedRoute>,
-    recent_parents: RecentValues<RouteParents>,
+    recent_attachments: RecentValues<RouteAttachment>,
     /// The routes whose status has no parent.
     routes_without_parent: BTreeSet<RouteKey>,
     /// The routes with rules that cannot be served, each with whether a policy above it closes these.
@@ -158,7 +158,7 @@ struct TranslatedGateway {
 /// element, for which a tree needs ten times the memory.
 #[derive(Debug, Default)]
 struct TranslatedRoute {
-    parents: Arc<RouteParents>,
+    attachment: Arc<RouteAttachment>,
     backends: Box<[BackendKey]>,
     trust_bundles: Box<[TrustBundleKey]>,
     expressions: Option<Box<CheckedExpressions>>,
@@ -174,7 +174,7 @@ struct TranslatedRoute {
 
 /// Where a route is attached. Most routes of a Gateway are equal in this, and share one value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct RouteParents {
+struct RouteAttachment {
     gateways: Box<[GatewayKey]>,
     attached: Box<[(GatewayKey, ListenerKey)]>,
     status: RouteStatus,

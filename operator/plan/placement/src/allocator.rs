@@ -84,7 +84,7 @@ pub struct Plan {
     /// Shards and the address from the range.
     pub placement: Placement,
     /// Bindings of the ports that could be placed.
-    pub bindings: BTreeMap<PortKey, Binding>,
+    pub bindings: SortedMap<PortKey, Binding>,
     /// Ports that could not be placed, with the reason.
     pub not_placed: BTreeMap<PortKey, PlanError>,
 }
@@ -241,7 +241,7 @@ impl Allocator {
         }
         let plan = Plan {
             placement: allocation.placement(),
-            bindings: allocation.bindings.clone().into_iter().collect(),
+            bindings: allocation.bindings.clone(),
             not_placed,
         };
         self.allocations.insert(gateway.clone(), allocation);

@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use api::{GatewayKey, PoolNumber, PortKey, Revision, ShardId};
+use api_compact::SortedMap;
 use api_snapshot::facts::{Binding, Placement};
 
 use self::queue::Queue;
@@ -50,7 +51,7 @@ pub struct MoveStep {
     /// Its new placement.
     pub placement: Placement,
     /// Its changed bindings.
-    pub bindings: BTreeMap<PortKey, Binding>,
+    pub bindings: SortedMap<PortKey, Binding>,
 }
 
 /// Queued and current moves. Bounded by the number of Gateways. All times must come from the same clock.
@@ -439,7 +440,7 @@ impl Moves {
             steps.push(MoveStep {
                 gateway: gateway.clone(),
                 placement,
-                bindings: BTreeMap::new(),
+                bindings: SortedMap::new(),
             });
         }
         for gateway in finished {

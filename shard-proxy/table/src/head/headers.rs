@@ -130,7 +130,7 @@ impl Headers {
     fn search(&self, name: Name<'_>) -> Option<Value<'_>> {
         let ((text, lines), tag) = (self.parts(), name.tag());
         let mut lines = lines.iter();
-        let line = lines.find(|line| line.tag == tag && line.name(text) == name)?;
+        let line = lines.find(|line| line.is(name, tag, text))?;
         Some(line.value(text))
     }
 

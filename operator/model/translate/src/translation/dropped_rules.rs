@@ -38,7 +38,7 @@ impl Translation {
                 .routes
                 .get(key)
                 .into_iter()
-                .flat_map(|route| &route.parents.status.parents);
+                .flat_map(|route| &route.attachment.status.parents);
             if *is_closed != parents.any(|parent| is_at_risk(&parent.gateway)) {
                 *is_closed ^= true;
                 changed.push(key.clone());

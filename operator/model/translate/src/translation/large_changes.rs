@@ -239,10 +239,10 @@ impl Translation {
         let translated = routes.iter().filter_map(|key| self.routes.get(key));
         let gateways: BTreeSet<&GatewayKey> = translated
             .flat_map(|route| {
-                let parents = route.parents.status.parents.iter();
+                let parents = route.attachment.status.parents.iter();
                 parents
                     .map(|parent| &parent.gateway)
-                    .chain(&route.parents.gateways)
+                    .chain(&route.attachment.gateways)
             })
             .collect();
         for gateway in &gateways {
@@ -260,9 +260,9 @@ impl Translation {
         let change = self.backlog.of_gateway(gateway).into_iter();
         for key in change.flat_map(|id| self.backlog.routes_of(id)) {
             if let Some(route) = self.routes.get_mut(key) {
-                let parents = std::sync::Arc::make_mut(&mut route.parents);
-                let attached = std::mem::take(&mut parents.attached).into_iter();
-                parents.attached = attached.filter(|(other, _)| other != gateway).collect();
+                let attachment = std::sync::Arc::make_mut(&mut route.attachment);
+                let attached = std::mem::take(&mut attachment.attached).into_iter();
+                attachment.attached = attached.filter(|(other, _)| other != gateway).collect();
             }
         }
     }

@@ -250,7 +250,7 @@ impl Translation {
                 .get(key)
                 .is_some_and(|gateway| gateway.called_backends(backend).any(is_target))
         });
-        let all = routes.flat_map(|route| &route.parents.gateways);
+        let all = routes.flat_map(|route| &route.attachment.gateways);
         let all = all.chain(self.policy_references.gateways_calling(backend));
         all.cloned().chain(calling).collect()
     }

@@ -83,7 +83,7 @@ impl Translation {
         let routes = self
             .routes
             .iter()
-            .map(|(key, route)| (key.object(), ObjectStatus::Route(&route.parents.status)));
+            .map(|(key, route)| (key.object(), ObjectStatus::Route(&route.attachment.status)));
         classes
             .chain(gateways)
             .chain(sets)
@@ -118,7 +118,7 @@ impl Translation {
 
     /// Status of a route. It contains no parents if no parentRef refers to a Gateway of this controller.
     pub fn route_status(&self, key: &RouteKey) -> Option<&RouteStatus> {
-        self.routes.get(key).map(|route| &route.parents.status)
+        self.routes.get(key).map(|route| &route.attachment.status)
     }
 
     /// The routes of which no parentRef refers to a Gateway of this controller.

@@ -9,7 +9,7 @@ use super::degraded::rule_without_backend;
 use super::encoded::EncodedRules;
 use super::policy_entries::Scope;
 use super::sizes::Version;
-use super::{RouteParents, TranslatedGateway, TranslatedRoute, Translation, Update};
+use super::{RouteAttachment, TranslatedGateway, TranslatedRoute, Translation, Update};
 use crate::expressions::counted_bytes;
 use crate::policy_attachment::affected;
 use crate::quarantine::guarded;
@@ -33,7 +33,7 @@ fn namespace_bytes(view: &Index, key: &RouteKey, version: &Version) -> usize {
     gateways.sum::<usize>() + expressions + fallback.map_or(0, |route| route.encode().len())
 }
 
-impl RouteParents {
+impl RouteAttachment {
     /// The parts in which the routes of a namespace usually differ.
     fn summary(&self) -> Option<(GatewayKey, usize, i64)> {
         let parent = self.status.parents.first()?;
@@ -96,7 +96,7 @@ impl Translation {
         }
         let old = self.routes.remove(key);
         let status = exists.then_some(&output.status);
-        if old.as_ref().map(|old| &old.parents.status) != status {
+        if old.as_ref().map(|old| &old.attachment.status) != status {
             update.statuses.insert(key.object());
         }
         if status.is_some_and(|status| status.parents.is_empty()) {
@@ -113,17 +113,17 @@ impl Translation {
             .replace(old.trust_bundles.iter(), output.trust_bundles.iter());
         let backends = old.backends.iter().chain(&output.backends);
         self.mark_backend_policies(view, backends, update);
-        for listener in &old.parents.attached {
+        for listener in &old.attachment.attached {
             if !output.attached.contains(listener) {
                 self.change_attached_routes(listener, -1, update);
             }
         }
         for listener in &output.attached {
-            if old.parents.attached.binary_search(listener).is_err() {
+            if old.attachment.attached.binary_search(listener).is_err() {
                 self.change_attached_routes(listener, 1, update);
             }
         }
-        for gateway in &old.parents.gateways {
+        for gateway in &old.attachment.gateways {
             if !output.rules.contains_key(gateway) {
                 self.set_rules(view, gateway, key, Vec::new(), None, update);
                 self.set_policies(view, gateway, Scope::Route(key.clone()), Vec::new(), update);
@@ -142,17 +142,19 @@ impl Translation {
             );
         }
         if exists {
-            let has_other_listeners = !old.parents.attached.is_empty()
-                && !old.parents.attached.iter().eq(&output.attached);
+            let has_other_listeners = !old.attachment.attached.is_empty()
+                && !old.attachment.attached.iter().eq(&output.attached);
             let spec = view.route(key);
-            let parents = RouteParents {
+            let attachment = RouteAttachment {
                 gateways,
                 attached: Box::from_iter(output.attached),
                 status: output.status,
             };
             let route = TranslatedRoute {
                 rule_without_backend: spec.and_then(|of| rule_without_backend(&of.rules)),
-                parents: self.recent_parents.share(parents, RouteParents::summary),
+                attachment: self
+                    .recent_attachments
+                    .share(attachment, RouteAttachment::summary),
                 backends: Box::from_iter(output.backends),
                 trust_bundles: Box::from_iter(output.trust_bundles),
                 expressions: output.expressions,

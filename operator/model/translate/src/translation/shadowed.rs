@@ -97,7 +97,7 @@ impl Translation {
         let gateways = self
             .routes
             .get(route)
-            .map_or(&[][..], |translated| &translated.parents.gateways);
+            .map_or(&[][..], |translated| &translated.attachment.gateways);
         !gateways.is_empty()
             && gateways
                 .iter()
@@ -112,7 +112,7 @@ impl Translation {
             .routes
             .get(route)
             .into_iter()
-            .flat_map(|translated| &translated.parents.gateways)
+            .flat_map(|translated| &translated.attachment.gateways)
         {
             let rules = self.decoded_rules(gateway, route);
             if !is_complete(&rules) {
@@ -180,7 +180,7 @@ impl Translation {
     /// and on its listeners that are not served, which its rules do not show.
     pub(super) fn review_hidden_hosts(&mut self, route: &RouteKey, has_other_listeners: bool) {
         let translated = self.routes.get(route).into_iter();
-        for gateway in translated.flat_map(|translated| &translated.parents.gateways) {
+        for gateway in translated.flat_map(|translated| &translated.attachment.gateways) {
             if has_other_listeners || self.shadow(route, gateway).is_some() {
                 let key = (gateway.clone(), route.clone());
                 self.shadows.pending.insert(key);
@@ -294,7 +294,7 @@ impl Translation {
         let is_awaited = |holder: &Holder| {
             let key = (holder.gateway.clone(), holder.key.clone());
             let translated = self.routes.get(route).filter(|_| !holder.is_served);
-            translated.is_some_and(|translated| translated.parents.attached.contains(&key))
+            translated.is_some_and(|translated| translated.attachment.attached.contains(&key))
         };
         hider.holder = hider.holder.filter(|holder| !is_awaited(holder));
         hider

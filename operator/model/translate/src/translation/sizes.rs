@@ -439,7 +439,7 @@ impl Translation {
             let keys = later.map(|(key, _)| key);
             gateways.extend(keys.take_while(|key| key.namespace == *namespace));
             let routes = self.routes_in(namespace).map(|(_, route)| route);
-            let parents = routes.flat_map(|route| &route.parents.status.parents);
+            let parents = routes.flat_map(|route| &route.attachment.status.parents);
             gateways.extend(parents.map(|parent| &parent.gateway));
         }
         gateways

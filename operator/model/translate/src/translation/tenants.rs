@@ -244,7 +244,7 @@ impl Translation {
         let is_refused = |key: &&RouteKey| {
             self.routes.get(key).is_some_and(|route| {
                 route
-                    .parents
+                    .attachment
                     .status
                     .parents
                     .iter()

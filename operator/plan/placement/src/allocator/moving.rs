@@ -1,8 +1,9 @@
 //! Selects the shards of Gateways, and changes them in the steps of a move.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api::{GatewayKey, PortKey, ShardId};
+use api_compact::SortedMap;
 use api_snapshot::facts::{Binding, Placement};
 use api_snapshot::tenancy::Tier;
 
@@ -18,7 +19,7 @@ pub struct MovePlan {
     pub placement: Placement,
     /// Bindings with a new target port, because another Gateway uses the old one on a joining shard. Connections to the old
     /// target port are refused until the EndpointSlices contain the new one.
-    pub bindings: BTreeMap<PortKey, Binding>,
+    pub bindings: SortedMap<PortKey, Binding>,
 }
 
 impl Allocator {
@@ -177,7 +178,7 @@ impl Allocator {
         &mut self,
         gateway: &GatewayKey,
         allocation: &mut Allocation,
-    ) -> BTreeMap<PortKey, Binding> {
+    ) -> SortedMap<PortKey, Binding> {
         let shards = allocation.all_shards();
         let all = allocation
             .bindings
@@ -194,7 +195,7 @@ impl Allocator {
             self.occupancy
                 .reserve_binding(gateway, &shards, **port, binding);
         }
-        let mut changed = BTreeMap::new();
+        let mut changed = SortedMap::new();
         for (port, binding) in conflicting {
             let target_port =
                 self.find_target_port(gateway, *port, &shards, &allocation.avoided, None);

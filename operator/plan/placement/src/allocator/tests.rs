@@ -326,7 +326,7 @@ tier: Default::default(),};
         restarted.restore(&facts, |_| None);
         for (gateway, request) in &requests {
             let plan = restarted.plan(gateway, request);
-            prop_assert_eq!(Some(&plan.bindings.into_iter().collect()), allocator.bindings(gateway));
+            prop_assert_eq!(Some(&plan.bindings), allocator.bindings(gateway));
         }
     }
 }

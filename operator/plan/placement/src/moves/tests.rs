@@ -177,10 +177,7 @@ fn a_move_keeps_the_target_ports() {
         allocator.highest_shards().into_values().max(),
         Some(ShardId(1))
     );
-    assert_eq!(
-        allocator.bindings(&key(0)),
-        Some(&first.bindings.clone().into_iter().collect())
-    );
+    assert_eq!(allocator.bindings(&key(0)), Some(&first.bindings));
     // The pool shrinks again.
     allocator.resize(PoolNumber::MAIN, 1, 1);
     moves.plan(&allocator);
@@ -209,10 +206,7 @@ fn a_move_keeps_the_target_ports() {
         allocator.highest_shards().into_values().max(),
         Some(ShardId(0))
     );
-    assert_eq!(
-        allocator.bindings(&key(0)),
-        Some(&first.bindings.clone().into_iter().collect())
-    );
+    assert_eq!(allocator.bindings(&key(0)), Some(&first.bindings));
 }
 
 #[test]

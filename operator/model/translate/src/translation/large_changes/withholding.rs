@@ -218,7 +218,7 @@ impl Translation {
         withheld: &Withheld,
     ) -> bool {
         let translated = self.routes.get(route).into_iter();
-        let attached = translated.flat_map(|route| &route.parents.attached);
+        let attached = translated.flat_map(|route| &route.attachment.attached);
         let mut listeners = attached.filter(|(other, _)| other == gateway);
         // The policies of other routes decide whether a dropped rule is closed.
         !self.with_dropped_rules.contains_key(route)

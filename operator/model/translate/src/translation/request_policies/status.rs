@@ -223,7 +223,7 @@ impl Translation {
                 .routes
                 .get(&route)
                 .into_iter()
-                .flat_map(|route| &route.parents.attached);
+                .flat_map(|route| &route.attachment.attached);
             return Box::new(attached.map(|(gateway, listener)| (gateway, listener)));
         }
         let (namespace, name) = (&object.namespace, &object.name);
