@@ -2,6 +2,9 @@
 
 use raft::eraftpb::Entry;
 
+/// See [`CatchUp::for_entries_on_all_members`].
+const ON_ALL_MEMBERS_BYTES_MAX: u64 = 2 * 1024 * 1024;
+
 /// Limits for the applied entries that stay in memory, so that a follower that is slightly behind does not need a
 /// snapshot (etcd: `SnapshotCatchUpEntries`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,6 +24,15 @@ impl CatchUp {
         entries_max: 0,
         bytes_max: 0,
     };
+
+    /// The limits for entries that all members have. Only a new member could need them, and it can
+    /// take a snapshot.
+    pub(crate) fn for_entries_on_all_members(self) -> Self {
+        Self {
+            bytes_max: self.bytes_max.min(ON_ALL_MEMBERS_BYTES_MAX),
+            ..self
+        }
+    }
 
     /// Returns the index through which the contiguous `entries` can be discarded when the state includes those through
     /// `applied`.

@@ -39,7 +39,7 @@ pub struct Config {
     /// Number of applied entries that stay in memory, so that slow followers can catch up without a
     /// snapshot. Not used by a single voter.
     pub catch_up_entries_max: u64,
-    /// Maximum size of these entries.
+    /// Maximum size of these entries. A leader keeps at most 2 MiB of those that all members have.
     pub catch_up_bytes_max: u64,
 }
 

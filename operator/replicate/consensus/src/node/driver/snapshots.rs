@@ -109,13 +109,15 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             CatchUp::NONE
         };
         let applied = self.snapshot_id().index;
-        let on_all_members = self
-            .core
-            .min_matched_index()
-            .unwrap_or(applied)
-            .min(applied);
-        self.core
-            .compact(on_all_members.max(self.snapshot_index), catch_up);
+        // Only a leader knows what the others have.
+        let on_all_members = self.core.min_matched_index();
+        let (index, catch_up) = match on_all_members.map(|index| index.min(applied)) {
+            None => (applied, catch_up),
+            // A member is behind the snapshot.
+            Some(index) if index < self.snapshot_index => (self.snapshot_index, catch_up),
+            Some(index) => (index, catch_up.for_entries_on_all_members()),
+        };
+        self.core.compact(index, catch_up);
     }
 
     fn record_saving(&mut self, index: u64, started: Instant, saved: Result<u64, StoreError>) {

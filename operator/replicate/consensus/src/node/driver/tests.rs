@@ -303,10 +303,9 @@ fn a_follower_frees_applied_entries_without_a_snapshot() {
     assert_eq!(node.driver.core.compacted_index(), 70);
 }
 
-#[test]
-fn a_leader_keeps_the_entries_that_a_member_lacks_until_its_next_snapshot() {
-    let mut node = Process::start_with_voters(&FakeDisk::default(), 100, vec![1, 2, 3]).unwrap();
-    node.driver.config.catch_up_entries_max = 10;
+fn leader_of_three(snapshot_after: u64) -> Process {
+    let disk = FakeDisk::default();
+    let mut node = Process::start_with_voters(&disk, snapshot_after, vec![1, 2, 3]).unwrap();
     node.driver.core.campaign().unwrap();
     for vote in [
         MessageType::MsgRequestPreVoteResponse,
@@ -315,19 +314,51 @@ fn a_leader_keeps_the_entries_that_a_member_lacks_until_its_next_snapshot() {
         node.driver.process_ready().unwrap();
         node.driver.step(message_of(2, vote)).unwrap();
     }
-    // The last index of members 1 and 2, that of member 3, and the last freed one.
+    node
+}
+
+/// Gives members 1 and 2 the entries through `last`, and member 3 those through `slow`. Returns the
+/// last index that the leader has freed.
+fn replicate(node: &mut Process, command: &[u8], last: u64, slow: u64) -> u64 {
+    while node.driver.core.last_index() < last {
+        node.propose(command.to_vec());
+    }
+    node.driver.process_ready().unwrap();
+    for (from, index) in [(2, last), (3, slow)] {
+        let response = message_of(from, MessageType::MsgAppendResponse);
+        node.driver.step(Message { index, ..response }).unwrap();
+    }
+    node.driver.process_ready().unwrap();
+    node.driver.tick();
+    node.driver.core.compacted_index()
+}
+
+#[test]
+fn a_leader_keeps_the_entries_that_a_member_lacks_until_its_next_snapshot() {
+    let mut node = leader_of_three(100);
+    node.driver.config.catch_up_entries_max = 10;
     for (last, slow, freed) in [(40, 40, 30), (90, 45, 35), (120, 45, 110), (150, 150, 140)] {
-        while node.driver.core.last_index() < last {
-            node.propose(b"x".to_vec());
-        }
-        node.driver.process_ready().unwrap();
-        for (from, index) in [(2, last), (3, slow)] {
-            let response = message_of(from, MessageType::MsgAppendResponse);
-            node.driver.step(Message { index, ..response }).unwrap();
-        }
-        node.driver.process_ready().unwrap();
-        node.driver.tick();
-        assert_eq!(node.driver.core.compacted_index(), freed, "at {last}");
+        assert_eq!(replicate(&mut node, b"x", last, slow), freed, "at {last}");
+    }
+}
+
+#[test]
+fn a_leader_keeps_few_bytes_of_the_entries_that_all_members_have() {
+    let mut node = leader_of_three(800);
+    // With their overhead, 512 such entries have 2 MiB.
+    let command = [b'x'; 4031];
+    // At 900, member 3 is behind the snapshot, and can still get its entries.
+    for (last, slow, freed) in [
+        (600, 600, 88),
+        (700, 650, 138),
+        (900, 650, 138),
+        (901, 901, 389),
+    ] {
+        assert_eq!(
+            replicate(&mut node, &command, last, slow),
+            freed,
+            "at {last}"
+        );
     }
 }
 
