@@ -16,14 +16,32 @@ use crate::hash::SetHash;
 
 /// A set of encoded entries with its hash. A clone shares all of it, and a change copies one chunk
 /// and O(log n) references.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct EntrySet {
     chunks: imbl::OrdSet<Chunk>,
+    /// The limit for a chunk with several entries. An entry above it has a chunk of its own.
+    chunk_bytes_max: usize,
     len: usize,
     hash: SetHash,
 }
 
+impl Default for EntrySet {
+    fn default() -> Self {
+        Self::with_chunks_of(1024)
+    }
+}
+
 impl EntrySet {
+    /// Creates an empty set whose chunks have allocations of at most this size.
+    pub(crate) fn with_chunks_of(bytes: usize) -> Self {
+        Self {
+            chunks: imbl::OrdSet::new(),
+            chunk_bytes_max: bytes - chunk::OVERHEAD_BYTES,
+            len: 0,
+            hash: SetHash::default(),
+        }
+    }
+
     /// Number of entries.
     pub fn len(&self) -> usize {
         self.len
@@ -95,13 +113,14 @@ impl EntrySet {
         if let Some(chunk) = &chunk {
             self.chunks.remove(chunk.first_key());
         }
-        self.chunks
-            .extend(Chunk::after_change(chunk.as_ref(), key, value));
+        let changed = Chunk::after_change(chunk.as_ref(), key, value, self.chunk_bytes_max);
+        self.chunks.extend(changed);
     }
 
     /// The chunk that has a key, or can take it. A large entry is never copied for a neighbour.
     fn chunk_for(&self, key: &[u8]) -> Option<&Chunk> {
-        let fits = |chunk: &&Chunk| !chunk.is_large() || chunk.first_key() == key;
+        let fits =
+            |chunk: &&Chunk| chunk.bytes() <= self.chunk_bytes_max || chunk.first_key() == key;
         let earlier = self.chunks.get_prev(key).filter(fits);
         earlier.or_else(|| self.chunks.get_next(key).filter(fits))
     }

@@ -6,11 +6,24 @@ use minicbor::{Decode, Decoder, Encode, Encoder};
 
 use crate::{EntrySet, Op, SetHash};
 
+/// An operator frees a whole set at once, when it equals the committed one. Hardly any other
+/// allocations have this size, so the allocator then gets complete pages back.
+const CHUNK_BYTES: usize = 16 * 1024;
+
 /// Has the hash and the encoding of an [`EntrySet`] with the same entries.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct SpecSet {
     packed: EntrySet,
     hash: SetHash,
+}
+
+impl Default for SpecSet {
+    fn default() -> Self {
+        Self {
+            packed: EntrySet::with_chunks_of(CHUNK_BYTES),
+            hash: SetHash::default(),
+        }
+    }
 }
 
 impl SpecSet {

@@ -72,7 +72,7 @@ impl Pipeline {
             };
             self.status.end_wait(view);
             self.status
-                .committed(committed.revision, &committed.gateways);
+                .committed(view, committed.revision, &committed.gateways);
             let gateways = committed.gateways.into_iter().map(|delta| delta.gateway);
             let (gateways, progress) = (gateways.collect(), &mut self.status.progress);
             if is_shown {

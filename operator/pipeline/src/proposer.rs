@@ -70,6 +70,9 @@ impl<'a> Cause<'a> {
     }
 }
 
+/// The capacity that the empty queue of deferred reports keeps.
+const DEFERRED_CAPACITY: usize = 64;
+
 /// A committed delta.
 #[derive(Debug)]
 pub(crate) struct CommittedDelta {
@@ -266,7 +269,12 @@ impl Proposer {
 
     /// Takes a report that arrived during a proposal.
     pub(crate) fn take_deferred(&mut self) -> Option<RolloutReport> {
-        self.deferred.pop_front()
+        let report = self.deferred.pop_front();
+        if report.is_none() {
+            // A new leader has deferred two reports for each Gateway.
+            self.deferred.shrink_to(DEFERRED_CAPACITY);
+        }
+        report
     }
 
     /// Whether reports arrived during a proposal.

@@ -366,14 +366,24 @@ impl StatusProjector {
     }
 
     /// A revision was committed.
-    pub(crate) fn committed(&mut self, revision: Revision, gateways: &[GatewayDelta]) {
+    pub(crate) fn committed(
+        &mut self,
+        view: View<'_>,
+        revision: Revision,
+        gateways: &[GatewayDelta],
+    ) {
+        // A decoded key has its own copy of the name.
+        let shared = |route: RouteKey| {
+            let indexed = view.planner.index().indexed_route(&route);
+            indexed.map_or(route, |indexed| indexed.key.clone())
+        };
         for delta in gateways.iter().filter(|delta| delta.removed) {
             self.reconciling.get_mut().remove(&delta.gateway);
             self.set_rollouts.get_mut().remove(&delta.gateway);
         }
         for delta in gateways.iter().filter(|delta| !delta.removed) {
-            self.progress
-                .committed(&delta.gateway, revision, routes_of(delta));
+            let routes = routes_of(delta).into_iter().map(shared);
+            self.progress.committed(&delta.gateway, revision, routes);
             for set in listener_sets_of(delta) {
                 self.set_rollouts
                     .get_mut()

@@ -5,8 +5,8 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-/// With the counters of its `Arc`, a chunk then has at most 1 KiB. A larger entry is alone in its chunk.
-const BYTES_MAX: usize = 1008;
+/// The counters of a chunk's `Arc`.
+pub(super) const OVERHEAD_BYTES: usize = 2 * size_of::<usize>();
 const LENGTH_BYTES: usize = size_of::<u32>();
 
 /// One or more entries, in the order of their keys. Each is the length of its key, the length of
@@ -26,6 +26,7 @@ impl Chunk {
         chunk: Option<&Self>,
         key: &[u8],
         value: Option<&[u8]>,
+        bytes_max: usize,
     ) -> Vec<Self> {
         let old = chunk.map_or(&[][..], |chunk| &chunk.0);
         let earlier = frames(old).take_while(|entry| entry.key < key);
@@ -42,15 +43,13 @@ impl Chunk {
             None => [before, after].concat(),
         };
         // Keys often arrive in order. A chunk that has grown at its end therefore stays full.
-        let is_halved = bytes.len() > BYTES_MAX && !after.is_empty();
-        divide(
-            &bytes,
-            if is_halved {
-                bytes.len() / 2
-            } else {
-                BYTES_MAX
-            },
-        )
+        let is_halved = bytes.len() > bytes_max && !after.is_empty();
+        let wanted_bytes = if is_halved {
+            bytes.len() / 2
+        } else {
+            bytes_max
+        };
+        divide(&bytes, wanted_bytes, bytes_max)
     }
 
     /// Each key with its value.
@@ -67,19 +66,18 @@ impl Chunk {
         Framed::at_start_of(&self.0).map_or(&[], |entry| entry.key)
     }
 
-    /// Whether its one entry leaves no room for another.
-    pub(super) fn is_large(&self) -> bool {
-        self.0.len() > BYTES_MAX
+    pub(super) fn bytes(&self) -> usize {
+        self.0.len()
     }
 }
 
 /// Cuts entries into chunks. A chunk ends when it has `wanted_bytes`, or the next entry does not fit.
-fn divide(mut bytes: &[u8], wanted_bytes: usize) -> Vec<Chunk> {
+fn divide(mut bytes: &[u8], wanted_bytes: usize, bytes_max: usize) -> Vec<Chunk> {
     let mut chunks = Vec::new();
     while !bytes.is_empty() {
         let mut end = 0;
         for entry in frames(bytes) {
-            if end > 0 && (end >= wanted_bytes || end + entry.len() > BYTES_MAX) {
+            if end > 0 && (end >= wanted_bytes || end + entry.len() > bytes_max) {
                 break;
             }
             end += entry.len();

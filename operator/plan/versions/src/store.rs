@@ -163,6 +163,9 @@ impl Store {
                 self.outdated.merge(dirty);
             }
         }
+        // The first revision compares all specs in any case. Until then, the list of changed specs
+        // would stay among long-lived allocations, and leave holes.
+        self.specs.forget_changes();
     }
 
     /// Stores changed objects for the next translation.

@@ -22,6 +22,17 @@ pub(crate) type Change = (ShardId, FactBytes);
 /// Entries with equal references share the list.
 type References = Arc<Vec<Arc<[u8]>>>;
 
+/// The hash of an entry's key. The key itself would need three times the memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct EntryId([u8; 16]);
+
+impl EntryId {
+    fn of(key: &[u8]) -> Self {
+        let hash = blake3::hash(key);
+        Self(std::array::from_fn(|at| hash.as_bytes()[at]))
+    }
+}
+
 /// References from all Gateways to facts.
 #[derive(Debug, Default)]
 pub(crate) struct Interest {
@@ -37,8 +48,8 @@ struct GatewayInterest {
     shards: Vec<ShardId>,
     /// Number of entries, active or pending, that refer to a fact.
     counts: SortedMap<Arc<[u8]>, u32>,
-    /// References of the active entries, by entry key.
-    active: SortedMap<Box<[u8]>, References>,
+    /// References of the active entries.
+    active: SortedMap<EntryId, References>,
     pending: Vec<PendingReferences>,
 }
 
@@ -47,7 +58,7 @@ struct GatewayInterest {
 struct PendingReferences {
     revision: Revision,
     removed: bool,
-    entries: Vec<(Box<[u8]>, References)>,
+    entries: Vec<(EntryId, References)>,
 }
 
 impl Interest {
@@ -148,7 +159,7 @@ impl Interest {
             let facts = references(key, op).into_iter();
             let facts = facts.map(|fact| gateway.refer(fact, &mut gained)).collect();
             let facts = recent.share(facts, |facts: &Vec<_>| facts.first().cloned());
-            (op.key.as_slice().into(), facts)
+            (EntryId::of(&op.key), facts)
         });
         let entries = entries.collect();
         gateway.pending.push(PendingReferences {
@@ -281,7 +292,7 @@ impl GatewayInterest {
 
     /// Merges the pending deltas, as the snapshot does. Returns the facts without any reference left.
     fn squash(&mut self) -> Vec<FactBytes> {
-        let mut entries: BTreeMap<Box<[u8]>, References> = BTreeMap::new();
+        let mut entries: BTreeMap<EntryId, References> = BTreeMap::new();
         let (mut revision, mut removed, mut released) = (Revision(0), false, Vec::new());
         for pending in std::mem::take(&mut self.pending) {
             revision = pending.revision;

@@ -321,6 +321,11 @@ impl Specs {
         self.changed = self.differing(committed).map(<[u8]>::to_vec).collect();
     }
 
+    /// Forgets which specs have changed. Call [`Specs::mark_all`] before the next plan.
+    pub(super) fn forget_changes(&mut self) {
+        self.changed.clear();
+    }
+
     /// Frees the second copy of the committed values, and on a follower the list of changes.
     pub(super) fn compact(&mut self, committed: &RoutingSnapshot, leads: bool) {
         if !leads {
