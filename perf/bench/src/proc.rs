@@ -8,17 +8,26 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// Processor time of all threads that are alive in these processes (`/proc/PID/task/*/schedstat`).
+/// Processor time of these processes, also that of their ended threads. An ended process has none.
 pub(crate) fn cpu(pids: &[u32]) -> Duration {
-    let tasks = pids
-        .iter()
-        .filter_map(|pid| fs::read_dir(format!("/proc/{pid}/task")).ok());
-    let ns = tasks
-        .flat_map(|tasks| tasks.flatten())
-        .filter_map(|task| fs::read_to_string(task.path().join("schedstat")).ok())
-        .filter_map(|text| text.split_whitespace().next()?.parse::<u64>().ok())
-        .sum();
-    Duration::from_nanos(ns)
+    pids.iter().filter_map(|pid| cpu_clock(*pid)).sum()
+}
+
+/// `/proc` has this time only in steps of 10 ms.
+#[allow(unsafe_code)] // rustix cannot read the clock of another process
+fn cpu_clock(pid: u32) -> Option<Duration> {
+    let (pid, mut clock) = (pid.try_into().ok()?, 0);
+    let mut time = libc::timespec {
+        tv_sec: 0,
+        tv_nsec: 0,
+    };
+    // SAFETY: each call only writes to the variable that it gets.
+    let is_read = unsafe {
+        libc::clock_getcpuclockid(pid, &raw mut clock) == 0
+            && libc::clock_gettime(clock, &raw mut time) == 0
+    };
+    let time = Duration::new(time.tv_sec.try_into().ok()?, time.tv_nsec.try_into().ok()?);
+    is_read.then_some(time)
 }
 
 /// Processor time of the children of this process that it has waited for.
@@ -221,4 +230,21 @@ pub(crate) fn with_children(pid: u32) -> Vec<u32> {
 /// The number of files and sockets that a process has open.
 pub(crate) fn descriptors(pid: u32) -> usize {
     fs::read_dir(format!("/proc/{pid}/fd")).map_or(0, Iterator::count)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)] // a failed unwrap is a failed test
+    use super::*;
+
+    #[test]
+    fn the_time_of_an_ended_thread_counts() {
+        let work = || {
+            let own_time = || rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+            while own_time().tv_sec == 0 && own_time().tv_nsec < 200_000_000 {}
+        };
+        let before = cpu(&[std::process::id()]);
+        std::thread::spawn(work).join().unwrap();
+        assert!(cpu(&[std::process::id()]) >= before + Duration::from_millis(200));
+    }
 }
