@@ -56,7 +56,7 @@ jobs:
         if: ${{ !inputs.job }}
         with:
           path: ${{ env.SHARDWAY_CACHE }}
-          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', '.cargo/config.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
           restore-keys: ubuntu-24.04-
       # The jobs of --full only restore it. A saved key cannot be replaced, so the first job to finish
       # would fix its content, and a key for each job would exceed GitHub's 10 GB for all caches.
@@ -64,7 +64,7 @@ jobs:
         if: ${{ inputs.job }}
         with:
           path: ${{ env.SHARDWAY_CACHE }}
-          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
+          key: ubuntu-24.04-${{ hashFiles('rust-toolchain.toml', '.cargo/config.toml', 'Cargo.toml', 'Cargo.lock', 'perf/tools/conda/src/lib.rs') }}
           restore-keys: ubuntu-24.04-
       # A cluster needs root, and cannot start in a container.
       - name: Test

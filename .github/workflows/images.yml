@@ -5,7 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
-    paths: ["**/Dockerfile", "**/build.rs", "operator/user/console/build/**", .dockerignore, Cargo.toml, Cargo.lock, .github/workflows/images.yml]
+    paths: ["**/Dockerfile", "**/build.rs", "operator/user/console/build/**", shard-proxy/hot-functions.ld, .cargo/config.toml, .dockerignore, Cargo.toml, Cargo.lock, .github/workflows/images.yml]
   workflow_dispatch:
 
 concurrency:

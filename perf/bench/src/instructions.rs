@@ -88,6 +88,7 @@ pub(crate) struct Options {
 
 /// Prints the counts beside the accepted ones, and fails when one is above.
 pub(crate) fn instructions(options: &Options) -> anyhow::Result<()> {
+    crate::train::hot_functions::ensure_ordered(&options.shard)?;
     let platform = platform()?;
     let file = Accepted::read(&options.accepted)?;
     let accepted = file.newest(&platform).map(|row| row.counts);

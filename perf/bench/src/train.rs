@@ -1,4 +1,5 @@
-//! `train`: the load from which a release records its profile for profile-guided optimisation.
+//! `train`: the load from which a release records its profile for profile-guided optimisation. It also selects
+//! the functions that the linker puts side by side in a shard without that profile.
 //!
 //! It resembles a small site, then many smaller tenants, and then quiet ones. Its routes, headers, sizes, clients and backend differ from
 //! those of the comparisons with other proxies, but its quiet tenants take the same path through the code as those of `pool`. Code that
@@ -6,6 +7,7 @@
 
 mod backend;
 mod client;
+pub(crate) mod hot_functions;
 mod http3;
 mod mix;
 mod site;
@@ -17,6 +19,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use self::client::{Client, Port};
+use self::hot_functions::Sampler;
 use self::mix::nth_request;
 use crate::calls::{self, Call};
 use crate::proc;
@@ -31,6 +34,9 @@ pub(crate) struct Options {
     /// The operator, if it is not beside this program
     #[arg(long, value_name = "FILE")]
     operator: Option<PathBuf>,
+    /// Sample the shard with perf, and write the linker script that orders its functions
+    #[arg(long, value_name = "FILE", requires = "shard")]
+    hot_functions: Option<PathBuf>,
 }
 
 type Clients = JoinSet<anyhow::Result<()>>;
@@ -45,18 +51,22 @@ pub(crate) fn train(options: Options) -> anyhow::Result<()> {
     runtime.spawn(backend::serve(web));
     runtime.spawn(calls::echo(grpc));
     let settings = Settings {
-        shard: options.shard,
+        shard: options.shard.clone(),
         operator: options.operator,
         logs_access: true,
         ..Settings::default()
     };
     let (mut system, clients) = site::start(backends, settings)?;
+    let files = options.shard.zip(options.hot_functions);
+    let sampler = files.map(|(shard, script)| Sampler::start(system.shards()[0], shard, script));
+    let sampler = sampler.transpose()?;
     let site = Arc::new(clients.site);
     runtime.block_on(send_all(Arc::clone(&site)))?;
     runtime.block_on(send_over_quic(&site))?;
     runtime.block_on(send_to_small_tenants(clients.small_tenants))?;
     runtime.block_on(send_to_quiet_tenants(&clients.quiet_tenants))?;
-    system.stop_all()
+    system.stop_all()?;
+    sampler.map_or(Ok(()), Sampler::write_script)
 }
 
 /// Afterwards, because a worker with several busy tenants runs other code.

@@ -9,7 +9,7 @@ use crate::workspace::{
     build_optimised, build_packages, build_variables, cargo, debug_programs, link_programs, root,
     run, target,
 };
-use crate::{build, cache, node, setup};
+use crate::{ALL_PROGRAMS, ONE_PACKAGE, build, cache, node, setup};
 
 /// The flag that selects the shard of `cargo xtask release`.
 const PROFILE_GUIDED: &str = "--profile-guided";
@@ -46,6 +46,9 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
         setup::valgrind()?;
         build::programs()?;
         return run(instructions(&arguments[1..])?);
+    }
+    if name == "hot-functions" {
+        return hot_functions();
     }
     if name == "check" || name == "console" || name == "domains" {
         if name == "console" {
@@ -95,6 +98,13 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
         command.arg("--peers");
         command.arg(setup::debian_13_proxies(&cache::tools())?);
     }
+    if matches!(name.to_str(), Some("grpc" | "proxy" | "tls")) {
+        // These start their peers by name, and must get the versions of `pool`.
+        let mut path = setup::debian_13_proxies(&cache::tools())?.into_os_string();
+        path.push(":");
+        path.push(std::env::var_os("PATH").unwrap_or_default());
+        command.env("PATH", path);
+    }
     if name == "http3" {
         command.args(crate::go::quic_go_flag()?);
     }
@@ -115,6 +125,23 @@ pub(crate) fn start(mut arguments: Vec<OsString>) -> Result<(), String> {
         }
     }
     Err(format!("start shardway-bench: {}", command.exec()))
+}
+
+/// Writes the linker script that orders the functions of the shard.
+fn hot_functions() -> Result<(), String> {
+    setup::packages(&[("linux-perf", "/usr/bin/perf")])?;
+    let bin = installed_programs()?;
+    // The installed shard has no symbols, so it is linked again.
+    let mut link = cargo();
+    link.args(["rustc", "--locked", "--release", "--bin", "shard-proxy"]);
+    link.args(["--package", ONE_PACKAGE, "--features", ALL_PROGRAMS]);
+    link.args(["--", "-Cstrip=debuginfo"]);
+    run(link)?;
+    let mut train = Command::new(bin.join("shardway-bench"));
+    train.args(["train", "--hot-functions"]);
+    train.arg(root().join("shard-proxy/hot-functions.ld"));
+    train.arg("--shard").arg(bin.join("shard-proxy"));
+    run(train)
 }
 
 /// Compares Shardway with other gateways in a cluster. Returns only on failure.

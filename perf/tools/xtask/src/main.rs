@@ -130,7 +130,7 @@ enum Task {
     Neighbours(neighbours::Options),
     /// Search for inputs that make a decoder panic
     Fuzz(fuzz::Options),
-    /// Measure: capacity, certs, change, console, curves, front, gateways, grpc, hosts, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, pool, propagation, proxy, scale, series, soak, tenants, tls, wake
+    /// Measure: capacity, certs, change, console, curves, front, gateways, grpc, hosts, hot-functions, instructions, l4, moves, policy-{class,cpu,floods,instructions,keys,rates}, pool, propagation, proxy, scale, series, soak, tenants, tls, wake
     Bench {
         /// Name of the benchmark, then its flags; --profile-guided selects the shard of a release, which grpc, pool, proxy and tls measure as a further column
         #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]

@@ -37,7 +37,7 @@ fn as_in_the_readme(nextest: &Nextest) -> Result<(), String> {
     install.env("CARGO_INSTALL_ROOT", &folder);
     // In a used target folder, Cargo would not notice that the commit has changed.
     install.env_remove("CARGO_TARGET_DIR");
-    // This is from `.cargo/config.toml`, which `cargo install --git` does not read.
+    // The command itself must get this from `.cargo/config.toml`.
     install.env_remove("JEMALLOC_SYS_WITH_LG_VADDR");
     run(install)?;
     let bytes = size_of_files(&folder.join("bin"))
@@ -112,8 +112,11 @@ mod tests {
     #[test]
     fn the_manual_installs_the_one_package_that_up_builds() {
         let checkout = format!("file://{}", root().display());
-        let start = ["install", "--locked", "--git", &checkout];
-        let expected = [start.as_slice(), &[ONE_PACKAGE, "--features", ALL_PROGRAMS]].concat();
+        let source = ["install", "--locked", "--git", &checkout];
+        // With `--git`, Cargo would not read the flags with which the benchmarks are built.
+        let flags = ["--config", ".cargo/config.toml"];
+        let package = [ONE_PACKAGE, "--features", ALL_PROGRAMS];
+        let expected = [source.as_slice(), &flags, &package].concat();
         for page in ["README.md", "docs/install.md"] {
             assert_eq!(documented_arguments(page).unwrap(), expected, "{page}");
         }
