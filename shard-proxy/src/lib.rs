@@ -54,7 +54,7 @@ pub fn main() -> anyhow::Result<()> {
 
 /// Releases free memory again and again, also that in the cache of this thread. Workers empty their own caches.
 async fn release_memory() {
-    let mut interval = tokio::time::interval(RELEASE_INTERVAL);
+    let mut interval = api_progress::periods(RELEASE_INTERVAL);
     loop {
         interval.tick().await;
         allocator::release();

@@ -56,7 +56,7 @@ impl AdminApi {
     /// Observes the problems for ever, so that an incident has its times although no one has looked.
     pub(crate) async fn watch_problems(self: Arc<Self>, steps: EpisodeSteps) {
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            api_progress::next_period(INTERVAL).await;
             let (api, steps) = (Arc::clone(&self), steps.clone());
             // An inspection blocks. A panic has its own message, and the next observation can succeed.
             let _ = tokio::task::spawn_blocking(move || api.observe_and_save(&steps)).await;

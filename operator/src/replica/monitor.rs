@@ -14,6 +14,8 @@ use super::restart::replaced_folder;
 
 /// Below this free part of the volume, the data of an earlier Raft id is deleted.
 const FREE_MIN: f64 = 0.3;
+/// Interval of the check for room while the log does not grow. Each check wakes another thread.
+const ROOM_INTERVAL_AT_REST: Duration = Duration::from_secs(10);
 
 /// Runs for the lifetime of the process. `divergences` counts the followers that are found with another state.
 pub(crate) async fn run(
@@ -23,11 +25,13 @@ pub(crate) async fn run(
     divergences: Arc<AtomicU64>,
 ) {
     let mut known = BTreeSet::new();
+    // The last index of the log at the last check for room, and the time.
+    let mut room_checked: Option<(u64, Instant)> = None;
     loop {
         api_progress::next_period(Duration::from_secs(1)).await;
         let leads = log.leadership().borrow().leads;
-        let voters = log
-            .status()
+        let status = log.status();
+        let voters = status
             .members
             .into_iter()
             .filter(|member| leads && member.voter);
@@ -46,8 +50,14 @@ pub(crate) async fn run(
             log.transfer_leadership();
         }
         known = comparison.diverged;
-        let folder = data.clone();
-        let _ = tokio::task::spawn_blocking(move || make_room(&folder)).await;
+        let is_due = |(last, at): (u64, Instant)| {
+            last != status.last || at.elapsed() >= ROOM_INTERVAL_AT_REST
+        };
+        if room_checked.is_none_or(is_due) {
+            room_checked = Some((status.last, Instant::now()));
+            let folder = data.clone();
+            let _ = tokio::task::spawn_blocking(move || make_room(&folder)).await;
+        }
     }
 }
 

@@ -30,12 +30,22 @@ use crate::store::{Recovered, SavedSnapshot, Vote};
 
 /// Minimum election timeout. The actual one is random, and less than twice as long.
 pub(crate) const ELECTION_TICKS: usize = 10;
-/// Interval of a leader's heartbeats.
+/// Interval of a leader's heartbeats at [`Pace::Normal`].
 const HEARTBEAT_TICKS: usize = 2;
+/// Their interval at [`Pace::AtRest`]. It is the one that raft-rs knows.
+const HEARTBEAT_TICKS_AT_REST: usize = 2 * HEARTBEAT_TICKS;
 /// Maximum size of the entries in one message.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
 /// Maximum number of append messages to a follower without a response.
 const INFLIGHT_MESSAGES_MAX: usize = 32;
+
+/// How often a leader sends heartbeats.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pace {
+    Normal,
+    /// It omits each second heartbeat.
+    AtRest,
+}
 
 /// The next work for the caller. The text of the module explains the order.
 #[derive(Debug, Default)]
@@ -89,7 +99,7 @@ impl Core {
         let config = raft::Config {
             id,
             election_tick: ELECTION_TICKS,
-            heartbeat_tick: HEARTBEAT_TICKS,
+            heartbeat_tick: HEARTBEAT_TICKS_AT_REST,
             applied: recovered.snapshot.as_ref().map_or(0, |saved| saved.index),
             max_size_per_msg: MESSAGE_BYTES_MAX,
             max_inflight_msgs: INFLIGHT_MESSAGES_MAX,
@@ -122,10 +132,13 @@ impl Core {
     }
 
     /// Advances the logical clock.
-    pub(crate) fn tick(&mut self) {
+    pub(crate) fn tick(&mut self, pace: Pace) {
         self.ticks += 1;
         let before = self.raw.raft.election_elapsed;
         self.raw.tick();
+        if pace == Pace::Normal && self.raw.raft.heartbeat_elapsed() == HEARTBEAT_TICKS {
+            self.raw.ping();
+        }
         if self.raw.raft.election_elapsed <= before {
             self.timeouts += 1;
         }
@@ -134,13 +147,16 @@ impl Core {
 
     /// How many of the next ticks send no message and start no election, so that they can run
     /// later. A follower defers at most as many as lie between two heartbeats.
-    pub(crate) fn deferrable_ticks(&self) -> u32 {
+    pub(crate) fn deferrable_ticks(&self, pace: Pace) -> u32 {
         let raft = &self.raw.raft;
         let before_timeout = ELECTION_TICKS.saturating_sub(raft.election_elapsed + 1);
-        let before_heartbeat = if self.is_leader() {
-            HEARTBEAT_TICKS.saturating_sub(raft.heartbeat_elapsed() + 1)
+        let elapsed = raft.heartbeat_elapsed();
+        let before_heartbeat = if !self.is_leader() {
+            HEARTBEAT_TICKS_AT_REST
+        } else if pace == Pace::Normal && elapsed < HEARTBEAT_TICKS {
+            HEARTBEAT_TICKS - (elapsed + 1)
         } else {
-            HEARTBEAT_TICKS
+            HEARTBEAT_TICKS_AT_REST.saturating_sub(elapsed + 1)
         };
         before_timeout.min(before_heartbeat) as u32
     }

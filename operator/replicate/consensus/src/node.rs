@@ -320,13 +320,13 @@ impl<O: Send + Clone + 'static> Node<O> {
         is_own.then(|| until.saturating_sub(self.published.now()))
     }
 
-    /// Returns how long ago this node last had all committed entries: about two ticks in a healthy group. `None` before the first time.
+    /// Returns how long ago this node last had all committed entries: at most about four ticks in a healthy group. `None` before the first time.
     pub fn state_age(&self) -> Option<Duration> {
         let current_at = self.published.times.read().current_at?;
         Some(self.published.now().saturating_sub(current_at))
     }
 
-    /// Returns the time since the last complete round of the thread began: at most three ticks, unless it hangs.
+    /// Returns the time since the last complete round of the thread began: at most five ticks, unless it hangs.
     pub fn since_last_round(&self) -> Duration {
         self.published
             .now()

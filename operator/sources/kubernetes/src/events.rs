@@ -222,7 +222,7 @@ impl EventRecorder {
 
     async fn send_due(self) {
         loop {
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            api_progress::next_period(Duration::from_secs(1)).await;
             let (now, mut limited_namespace) = (self.clock.now(), None);
             self.failures
                 .lock()

@@ -12,6 +12,8 @@ mod membership;
 mod pending;
 mod recovery;
 mod requests;
+#[cfg(test)]
+mod rest_tests;
 mod snapshots;
 mod step_times;
 #[cfg(test)]
@@ -178,7 +180,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     ) -> Result<(), StoreError> {
         let mut next_tick = Instant::now() + self.config.tick;
         loop {
-            let deferred = self.core.deferrable_ticks();
+            let deferred = self.core.deferrable_ticks(self.pace());
             let input = queues.take(next_tick + self.config.tick * deferred, next_tick);
             // Deferred ticks run before the input. After a heartbeat, they would let a follower vote
             // while the leader's lease lasts.
@@ -269,7 +271,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     /// Advances the logical clock.
     pub(crate) fn tick(&mut self) {
         self.ticks += 1;
-        self.core.tick();
+        self.core.tick(self.pace());
         self.expire_snapshots();
         self.free_entries();
     }
@@ -324,6 +326,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     fn apply(&mut self, entries: Vec<CommittedEntry>) -> Result<(), StoreError> {
         for CommittedEntry { id, payload } in entries {
             self.applied = id;
+            self.heartbeats.applied_at_tick = self.ticks;
             let outcome = match payload {
                 Payload::Data(data) => self.apply_data(id.index, &data),
                 Payload::Change(change) => self.apply_change(id.index, change)?,

@@ -15,10 +15,10 @@ mod exchange;
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, Hash};
-use std::net::SocketAddr;
-use std::sync::Arc;
+use std::net::{SocketAddr, UdpSocket};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use api::{GatewayKey, ShardId, TenantId};
@@ -59,6 +59,8 @@ pub(crate) struct Limits {
     /// Gateways with counts that the other shards do not have yet.
     unsent: Mutex<Vec<Arc<GatewayLimits>>>,
     silent_peers: AtomicU32,
+    /// The socket of the exchange, for [`Limits::wake_exchange`].
+    exchange_socket: OnceLock<UdpSocket>,
     keys: Arc<Quota>,
     served: Gateways,
     events: Arc<Events>,
@@ -118,6 +120,7 @@ impl Limits {
             topology: Mutex::default(),
             unsent: Mutex::default(),
             silent_peers: AtomicU32::new(0),
+            exchange_socket: OnceLock::new(),
             keys: Quota::new(KEYS_MAX),
             served,
             events,
@@ -249,6 +252,7 @@ impl Limits {
 
     pub(super) fn set_secret(&self, key: &GatewayKey, secret: Option<GatewaySecret>) {
         let (mut all, mut topology) = (ByGateway::clone(&self.by_key.load()), self.topology.lock());
+        let is_first = all.is_empty() && secret.is_some();
         if let Some(old) = all.remove(key) {
             topology.remove_table(&old);
         }
@@ -257,6 +261,9 @@ impl Limits {
         }
         topology.has_changed = true;
         self.by_key.store(Arc::new(all));
+        if is_first {
+            self.wake_exchange();
+        }
     }
 
     /// Makes the exchange read the active tables and their directories before it sends the next

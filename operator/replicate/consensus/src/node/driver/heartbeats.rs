@@ -10,7 +10,7 @@ use std::time::Duration;
 use raft::eraftpb::{Message, MessageType};
 
 use super::Driver;
-use crate::core::ELECTION_TICKS;
+use crate::core::{ELECTION_TICKS, Pace};
 use crate::state_machine::{Observed, StateMachine};
 use crate::status::Times;
 
@@ -18,6 +18,8 @@ use crate::status::Times;
 const LEASE_TICKS: u32 = ELECTION_TICKS as u32 - 2;
 /// How long a leader looks for a successor after its disk refused a proposal. Callers repeat such proposals.
 const DISK_FULL_TICKS: u32 = 20;
+/// Time after the last entry in which heartbeats stay frequent.
+const SETTLING_TICKS: u64 = 10;
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
@@ -28,6 +30,9 @@ pub(super) struct Heartbeats {
     awaited_commit: Option<(u64, Duration)>,
     /// Size and time of the last proposal that the disk refused.
     refused: Option<(u64, Duration)>,
+    /// On a leader: [`Stamp::sent_at`] of the newest heartbeat.
+    sent_at: Duration,
+    pub(super) applied_at_tick: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -113,9 +118,34 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         times.into_iter().nth_back(voters.len() / 2)
     }
 
+    /// A leader is at rest if nothing changes, and each member has all entries and has answered the
+    /// newest heartbeat. So a slow link or a busy member gets frequent heartbeats, which the lease needs.
+    pub(super) fn pace(&self) -> Pace {
+        let heartbeats = &self.heartbeats;
+        let has_answered = |id: &u64| {
+            // A stamp travels with whole milliseconds.
+            let is_newest =
+                |stamp: &Stamp| stamp.sent_at.as_millis() >= heartbeats.sent_at.as_millis();
+            *id == self.config.id || heartbeats.responses.get(id).is_some_and(is_newest)
+        };
+        let members = self.core.members();
+        let is_at_rest = self.ticks >= heartbeats.applied_at_tick + SETTLING_TICKS
+            && self.core.min_matched_index() == Some(self.core.last_index())
+            && heartbeats.refused.is_none()
+            && !self.core.is_transferring()
+            && members.voters.iter().all(has_answered)
+            && members.learners.iter().all(has_answered);
+        if is_at_rest {
+            Pace::AtRest
+        } else {
+            Pace::Normal
+        }
+    }
+
     /// Adds the stamp to an outgoing heartbeat.
-    pub(super) fn stamp(&self, message: &mut Message) {
+    pub(super) fn stamp(&mut self, message: &mut Message) {
         if message.get_msg_type() == MessageType::MsgHeartbeat {
+            self.heartbeats.sent_at = self.heartbeats.times.round_at;
             let stamp = Stamp {
                 sent_at: self.heartbeats.times.round_at,
                 commit: self.core.commit_index(),

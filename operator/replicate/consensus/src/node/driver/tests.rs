@@ -520,7 +520,7 @@ fn a_tick_without_a_wake_up_starts_no_election() {
     let mut node = Process::start_with_voters(&disk, 100, vec![1, 2, 3]).unwrap();
     let (mut deferred, mut sent) = (0, 0);
     for _ in 0..100 {
-        let is_deferred = node.driver.core.deferrable_ticks() > 0;
+        let is_deferred = node.driver.core.deferrable_ticks(node.driver.pace()) > 0;
         node.driver.tick();
         node.driver.process_ready().unwrap();
         let messages = &node.driver.metrics.messages_out;

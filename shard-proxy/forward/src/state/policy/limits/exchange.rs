@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use api::ShardId;
-use api_progress::Kind;
+use api_progress::{BEAT_INTERVAL, Kind};
 
 use super::audience::Audience;
 use super::buckets::Count;
@@ -26,7 +26,7 @@ use crate::state::policy::refreshes::{Question, Refreshes};
 
 /// Time between two batches of counts.
 const SEND_EVERY: Duration = Duration::from_millis(25);
-/// Time between two signs of life, and the longest sleep of a shard without limits.
+/// Time between two signs of life.
 const GREET_EVERY: Duration = Duration::from_millis(250);
 /// A peer that sends nothing for this long may admit requests of which this shard does not learn.
 const SILENT_AFTER: Duration = Duration::from_secs(1);
@@ -72,10 +72,11 @@ impl Limits {
         let socket = bind(address).inspect_err(|error| {
             tracing::warn!(%address, %error, "no socket for the counts of rate limits; this shard applies each limit alone");
         });
-        let bound = socket
-            .as_ref()
-            .ok()
-            .and_then(|socket| socket.try_clone().ok());
+        let duplicate = || socket.as_ref().ok()?.try_clone().ok();
+        if let Some(socket) = duplicate() {
+            self.exchange_socket.get_or_init(|| socket);
+        }
+        let bound = duplicate();
         let exchange = Exchange {
             own,
             socket: socket.ok(),
@@ -88,6 +89,14 @@ impl Limits {
         let limits = Arc::downgrade(self);
         api_progress::spawn("limits", Kind::Helper, move || exchange.run(&limits))?;
         Ok(bound)
+    }
+
+    /// Ends the long sleep of a shard without limits, with an empty datagram to itself.
+    pub(super) fn wake_exchange(&self) {
+        if let Some(socket) = self.exchange_socket.get() {
+            // After a failure, the sleep ends within a second.
+            let _ = socket.local_addr().and_then(|own| socket.send_to(&[], own));
+        }
     }
 }
 
@@ -111,7 +120,7 @@ impl Exchange {
             let is_idle = limits.by_key.load().is_empty();
             self.receive_until(
                 &limits,
-                Instant::now() + if is_idle { GREET_EVERY } else { SEND_EVERY },
+                Instant::now() + if is_idle { BEAT_INTERVAL } else { SEND_EVERY },
             );
             if greeted_at.elapsed() >= GREET_EVERY {
                 greeted_at = Instant::now();
@@ -138,6 +147,9 @@ impl Exchange {
             let Ok((length, sender)) = socket.recv_from(&mut buffer) else {
                 continue;
             };
+            if length == 0 && socket.local_addr().is_ok_and(|own| own == sender) {
+                return;
+            }
             let accepted = match Question::parse(&buffer[..length]) {
                 Some(question) => self.answer(limits, &question, &buffer[..length], sender),
                 None => self.receive(limits, &buffer[..length]),
