@@ -59,7 +59,7 @@ pub(super) fn translate_listeners(
         admission,
         ..
     } = context;
-    let mut result = Listeners::default();
+    let mut result = Listeners::with_capacity(source.listeners.len());
     let specs = source.listeners.iter();
     let mut listeners = Vec::from_iter(specs.map(|spec| ValidatedListener::new(source, spec)));
     result.group.admitted = admission.admit(&mut listeners);
@@ -140,6 +140,14 @@ pub(super) fn translate_listeners(
 }
 
 impl Listeners {
+    /// The lists stay in memory, and one that grows has room for at least four listeners.
+    fn with_capacity(listeners: usize) -> Self {
+        let mut empty = Self::default();
+        empty.own.statuses.reserve_exact(listeners);
+        empty.group.attachable.reserve_exact(listeners);
+        empty
+    }
+
     fn set_entries(
         &mut self,
         context: ListenerContext<'_>,
@@ -189,7 +197,6 @@ impl Listeners {
         );
         entries.shrink_to_fit();
         group.entries = entries;
-        group.attachable.shrink_to_fit();
     }
 
     /// Adds a listener. `not_served` is the reason if shards do not serve it.
@@ -198,7 +205,7 @@ impl Listeners {
         listener: &ValidatedListener<'_>,
         not_served: Option<String>,
         outcome: Outcome,
-        conditions: Vec<Condition>,
+        mut conditions: Vec<Condition>,
         certificates: &BTreeMap<CertificateKey, Arc<Certificate>>,
     ) {
         let spec = listener.spec;
@@ -213,6 +220,7 @@ impl Listeners {
                 self.group.certificates.extend(certificate);
             }
         }
+        conditions.shrink_to_fit();
         self.own.statuses.push(ListenerStatus {
             name: spec.name.clone(),
             supported_kinds: listener.route_kinds.clone(),
