@@ -120,7 +120,7 @@ impl EntrySet {
     /// The chunk that has a key, or can take it. A large entry is never copied for a neighbour.
     fn chunk_for(&self, key: &[u8]) -> Option<&Chunk> {
         let fits =
-            |chunk: &&Chunk| chunk.bytes() <= self.chunk_bytes_max || chunk.first_key() == key;
+            |chunk: &&Chunk| chunk.byte_len() <= self.chunk_bytes_max || chunk.first_key() == key;
         let earlier = self.chunks.get_prev(key).filter(fits);
         earlier.or_else(|| self.chunks.get_next(key).filter(fits))
     }

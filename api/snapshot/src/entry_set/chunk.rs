@@ -66,7 +66,7 @@ impl Chunk {
         Framed::at_start_of(&self.0).map_or(&[], |entry| entry.key)
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn byte_len(&self) -> usize {
         self.0.len()
     }
 }

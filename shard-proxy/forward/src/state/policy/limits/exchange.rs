@@ -410,6 +410,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_first_limit_ends_the_sleep_of_the_exchange() {
+        let limits = Limits::new(Arc::default(), Arc::default());
+        let socket = bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let duplicate = socket.try_clone().unwrap();
+        limits.exchange_socket.set(duplicate).unwrap();
+        let mut exchange = Exchange {
+            own: ShardId(0),
+            socket: Some(socket),
+            peers: BTreeMap::new(),
+            audiences: HashMap::new(),
+            callers: BTreeMap::new(),
+            refreshes: Refreshes::new(Arc::default()),
+            sequence: 0,
+        };
+        limits.set_secret(&GatewayKey::new("a", "b"), Some(GatewaySecret([1; 32])));
+        let until = Instant::now() + Duration::from_secs(30);
+        exchange.receive_until(&limits, until);
+        assert!(Instant::now() < until);
+    }
+
+    #[test]
     fn a_repeated_datagram_or_one_for_another_shard_is_not_charged() {
         let (limits, key) = (
             Limits::new(Arc::default(), Arc::default()),
