@@ -290,7 +290,7 @@ impl<P: Plane> Client<P> {
         self.answers.send_replace(Some(answers.downgrade()));
         connected.send_replace(true);
         tracing::info!(%operator, "delta stream open");
-        let mut load = api_progress::periods(LOAD_EVERY);
+        let mut load = tokio::time::interval(LOAD_EVERY);
         let mut next_wake = Instant::now();
         let mut backlog = VecDeque::new();
         let mut last_message = Instant::now();

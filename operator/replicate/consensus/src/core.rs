@@ -32,7 +32,7 @@ use crate::store::{Recovered, SavedSnapshot, Vote};
 pub(crate) const ELECTION_TICKS: usize = 10;
 /// Interval of a leader's heartbeats at [`Pace::Normal`].
 const HEARTBEAT_TICKS: usize = 2;
-/// Their interval at [`Pace::AtRest`]. It is the one that raft-rs knows.
+/// Their interval at [`Pace::AtRest`]. It is the `heartbeat_tick` of raft-rs, and `Core` sends those between.
 const HEARTBEAT_TICKS_AT_REST: usize = 2 * HEARTBEAT_TICKS;
 /// Maximum size of the entries in one message.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
@@ -145,18 +145,26 @@ impl Core {
         self.set_election_timeout();
     }
 
+    /// Sends the heartbeat that [`Pace::AtRest`] has omitted since the last one, if any.
+    pub(crate) fn send_omitted_heartbeat(&mut self) {
+        if self.raw.raft.heartbeat_elapsed() >= HEARTBEAT_TICKS {
+            self.raw.ping();
+        }
+    }
+
     /// How many of the next ticks send no message and start no election, so that they can run
     /// later. A follower defers at most as many as lie between two heartbeats.
     pub(crate) fn deferrable_ticks(&self, pace: Pace) -> u32 {
         let raft = &self.raw.raft;
         let before_timeout = ELECTION_TICKS.saturating_sub(raft.election_elapsed + 1);
         let elapsed = raft.heartbeat_elapsed();
-        let before_heartbeat = if !self.is_leader() {
-            HEARTBEAT_TICKS_AT_REST
-        } else if pace == Pace::Normal && elapsed < HEARTBEAT_TICKS {
-            HEARTBEAT_TICKS - (elapsed + 1)
-        } else {
-            HEARTBEAT_TICKS_AT_REST.saturating_sub(elapsed + 1)
+        let before_heartbeat = match (self.is_leader(), pace) {
+            (false, Pace::Normal) => HEARTBEAT_TICKS,
+            (false, Pace::AtRest) => HEARTBEAT_TICKS_AT_REST,
+            (true, Pace::Normal) if elapsed < HEARTBEAT_TICKS => HEARTBEAT_TICKS - (elapsed + 1),
+            (true, Pace::Normal | Pace::AtRest) => {
+                HEARTBEAT_TICKS_AT_REST.saturating_sub(elapsed + 1)
+            }
         };
         before_timeout.min(before_heartbeat) as u32
     }

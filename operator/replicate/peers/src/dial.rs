@@ -30,8 +30,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How soon the kernel closes a connection whose packets get no answer. Unlike a ping, this wakes
-/// neither process.
+/// How soon the kernel closes a connection whose packets get no answer, or whose peer has stopped
+/// reading with a full buffer. Unlike a ping, this wakes neither process.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Keepalive {
     silence_max: Duration,

@@ -20,6 +20,8 @@ const LEASE_TICKS: u32 = ELECTION_TICKS as u32 - 2;
 const DISK_FULL_TICKS: u32 = 20;
 /// Time after the last entry in which heartbeats stay frequent.
 const SETTLING_TICKS: u64 = 10;
+/// With longer ticks, rarer heartbeats would approach the age at which a replica counts as stale.
+const TICK_MAX_FOR_REST: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
@@ -32,6 +34,7 @@ pub(super) struct Heartbeats {
     refused: Option<(u64, Duration)>,
     /// On a leader: [`Stamp::sent_at`] of the newest heartbeat.
     sent_at: Duration,
+    /// The tick in which the last entry was applied.
     pub(super) applied_at_tick: u64,
 }
 
@@ -120,7 +123,14 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
 
     /// A leader is at rest if nothing changes, and each member has all entries and has answered the
     /// newest heartbeat. So a slow link or a busy member gets frequent heartbeats, which the lease needs.
+    /// Any other member returns the slowest pace that its leader can have.
     pub(super) fn pace(&self) -> Pace {
+        if self.config.tick > TICK_MAX_FOR_REST {
+            return Pace::Normal;
+        }
+        if !self.core.is_leader() {
+            return Pace::AtRest;
+        }
         let heartbeats = &self.heartbeats;
         let has_answered = |id: &u64| {
             // A stamp travels with whole milliseconds.

@@ -96,6 +96,17 @@ impl Group {
         self.heartbeats
     }
 
+    fn propose(&mut self) {
+        self.members[0].propose(Proposal {
+            data: vec![1],
+            started: Instant::now(),
+            reply: oneshot::channel().0,
+            permit: ByteBudget::new(1).acquire(1).unwrap(),
+        });
+        self.members[0].process_ready().unwrap();
+        while self.deliver() {}
+    }
+
     fn deliver(&mut self) -> bool {
         for message in std::mem::take(&mut *self.sent.0.lock()) {
             let is_heartbeat = message.get_msg_type() == MessageType::MsgHeartbeat;
@@ -125,15 +136,28 @@ fn a_leader_at_rest_sends_half_as_many_heartbeats_and_keeps_its_lease() {
 #[test]
 fn heartbeats_are_frequent_for_a_second_after_a_change() {
     let mut group = Group::at_rest();
-    group.members[0].propose(Proposal {
-        data: vec![1],
-        started: Instant::now(),
-        reply: oneshot::channel().0,
-        permit: ByteBudget::new(1).acquire(1).unwrap(),
-    });
+    while group.run(1) == 0 {}
+    group.propose();
     assert_eq!(group.run(8), 4);
     group.run(4);
     assert_eq!(group.run(40), 10);
+}
+
+#[test]
+fn a_change_begins_with_the_heartbeat_that_was_omitted() {
+    let mut group = Group::at_rest();
+    while group.run(1) == 0 {}
+    assert_eq!(group.run(3), 0);
+    group.propose();
+    let lease_until = group.members[0].end_round().lease_until;
+    assert_eq!(lease_until, TICK * (group.ticks + 8));
+}
+
+#[test]
+fn a_group_with_longer_ticks_omits_no_heartbeat() {
+    let mut group = Group::at_rest();
+    group.members[0].config.tick = TICK * 4;
+    assert_eq!(group.run(40), 20);
 }
 
 #[test]

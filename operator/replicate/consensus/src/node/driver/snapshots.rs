@@ -112,7 +112,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         // Only a leader knows what the others have.
         let on_all_members = self.core.min_matched_index();
         let (index, catch_up) = match on_all_members.map(|index| index.min(applied)) {
-            None => (applied.max(self.snapshot_index), catch_up),
+            None => (applied, catch_up),
             // A member is behind the snapshot.
             Some(index) if index < self.snapshot_index => (self.snapshot_index, catch_up),
             Some(index) => (index, catch_up.for_entries_on_all_members()),
