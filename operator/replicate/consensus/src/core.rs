@@ -32,7 +32,8 @@ use crate::store::{Recovered, SavedSnapshot, Vote};
 pub(crate) const ELECTION_TICKS: usize = 10;
 /// Interval of a leader's heartbeats at [`Pace::Normal`].
 const HEARTBEAT_TICKS: usize = 2;
-/// Their interval at [`Pace::AtRest`]. It is the `heartbeat_tick` of raft-rs, and `Core` sends those between.
+/// Their interval at [`Pace::AtRest`]. raft-rs sends heartbeats at this interval. At the normal
+/// pace, [`Core::tick`] adds one in the middle.
 const HEARTBEAT_TICKS_AT_REST: usize = 2 * HEARTBEAT_TICKS;
 /// Maximum size of the entries in one message.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
@@ -45,6 +46,15 @@ pub(crate) enum Pace {
     Normal,
     /// It omits each second heartbeat.
     AtRest,
+}
+
+impl Pace {
+    fn heartbeat_ticks(self) -> usize {
+        match self {
+            Self::Normal => HEARTBEAT_TICKS,
+            Self::AtRest => HEARTBEAT_TICKS_AT_REST,
+        }
+    }
 }
 
 /// The next work for the caller. The text of the module explains the order.
@@ -157,14 +167,11 @@ impl Core {
     pub(crate) fn deferrable_ticks(&self, pace: Pace) -> u32 {
         let raft = &self.raw.raft;
         let before_timeout = ELECTION_TICKS.saturating_sub(raft.election_elapsed + 1);
-        let elapsed = raft.heartbeat_elapsed();
-        let before_heartbeat = match (self.is_leader(), pace) {
-            (false, Pace::Normal) => HEARTBEAT_TICKS,
-            (false, Pace::AtRest) => HEARTBEAT_TICKS_AT_REST,
-            (true, Pace::Normal) if elapsed < HEARTBEAT_TICKS => HEARTBEAT_TICKS - (elapsed + 1),
-            (true, Pace::Normal | Pace::AtRest) => {
-                HEARTBEAT_TICKS_AT_REST.saturating_sub(elapsed + 1)
-            }
+        let interval = pace.heartbeat_ticks();
+        let before_heartbeat = if self.is_leader() {
+            interval - 1 - raft.heartbeat_elapsed() % interval
+        } else {
+            interval
         };
         before_timeout.min(before_heartbeat) as u32
     }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use api_wire::peer::peer_client::PeerClient;
 use hyper_util::rt::TokioIo;
 use operator_identity::{Connection, Identity, Remote};
-use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint};
 
@@ -23,39 +22,24 @@ const ADDRESS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Largest gRPC message in bytes.
 pub(crate) const GRPC_BYTES_MAX: usize = MESSAGE_BYTES_MAX + FRAME_BYTES_MAX;
 
-/// Interval of the kernel's probes on an idle connection.
-const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval and timeout of pings. They find a peer whose process hangs while its kernel answers.
-/// Raft notices that much sooner, and needs no new connection for it.
-const PING_INTERVAL: Duration = Duration::from_secs(10);
-const PING_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// How soon the kernel closes a connection whose packets get no answer, or whose peer has stopped
-/// reading with a full buffer. Unlike a ping, this wakes neither process.
+/// How soon a connection that does not respond is closed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Keepalive {
-    silence_max: Duration,
+    interval: Duration,
+    timeout: Duration,
 }
 
 impl Keepalive {
     /// For calls that are cheap to repeat. The peer may have restarted with another address.
-    /// An idle connection ends after two probes.
     pub(crate) const FAST: Self = Self {
-        silence_max: Duration::from_millis(2100),
+        interval: Duration::from_secs(1),
+        timeout: Duration::from_secs(2),
     };
     /// For snapshots, which start from the beginning after an interruption.
     pub(crate) const SLOW: Self = Self {
-        silence_max: Duration::from_secs(12),
+        interval: Duration::from_secs(5),
+        timeout: Duration::from_secs(10),
     };
-
-    fn apply(self, stream: &TcpStream) -> io::Result<()> {
-        let probes = TcpKeepalive::new()
-            .with_time(PROBE_INTERVAL)
-            .with_interval(PROBE_INTERVAL);
-        let socket = SockRef::from(stream);
-        socket.set_tcp_keepalive(&probes)?;
-        socket.set_tcp_user_timeout(Some(self.silence_max))
-    }
 }
 
 /// A peer cannot be reached.
@@ -106,13 +90,13 @@ pub(crate) async fn dial(
     keepalive: Keepalive,
 ) -> Result<PeerClient<Channel>, DialError> {
     let address = || peer.address.clone();
-    let connection = tokio::time::timeout(DIAL_TIMEOUT, connect(id, peer, shared, keepalive))
+    let connection = tokio::time::timeout(DIAL_TIMEOUT, connect(id, peer, shared))
         .await
         .map_err(|_| DialError::TimedOut { address: address() })??;
     // Only the HTTP authority uses this name: the connection is already open.
     let endpoint = Endpoint::from_static("http://operator.shardway.internal")
-        .http2_keep_alive_interval(PING_INTERVAL)
-        .keep_alive_timeout(PING_TIMEOUT)
+        .http2_keep_alive_interval(keepalive.interval)
+        .keep_alive_timeout(keepalive.timeout)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(4 * 1024 * 1024)
         .initial_connection_window_size(4 * 1024 * 1024);
@@ -132,14 +116,9 @@ pub(crate) async fn dial(
         .max_encoding_message_size(GRPC_BYTES_MAX))
 }
 
-async fn connect(
-    id: u64,
-    peer: &Peer,
-    shared: &Shared,
-    keepalive: Keepalive,
-) -> Result<Connection, DialError> {
+async fn connect(id: u64, peer: &Peer, shared: &Shared) -> Result<Connection, DialError> {
     if let Some(target) = shared.remote_addresses.get(id, peer) {
-        match connect_to(target, peer, shared, keepalive).await {
+        match connect_to(target, peer, shared).await {
             Ok(connection) => return Ok(connection),
             Err(_) => shared.remote_addresses.remove(id, target),
         }
@@ -152,7 +131,7 @@ async fn connect(
     })?;
     let mut error = DialError::NoAddress { address: address() };
     for target in resolved {
-        match connect_to(target, peer, shared, keepalive).await {
+        match connect_to(target, peer, shared).await {
             Ok(connection) => return Ok(connection),
             // Keeps the error of an address that was tried: it says more.
             Err(DialError::NoAddress { .. }) => {}
@@ -166,13 +145,12 @@ async fn connect_to(
     target: SocketAddr,
     peer: &Peer,
     shared: &Shared,
-    keepalive: Keepalive,
 ) -> Result<Connection, DialError> {
     let address = peer.address.clone();
     if shared.credentials.is_none() && !target.ip().is_loopback() {
         return Err(DialError::NoAddress { address });
     }
-    let opened = tokio::time::timeout(ADDRESS_TIMEOUT, open(target, shared, keepalive)).await;
+    let opened = tokio::time::timeout(ADDRESS_TIMEOUT, open(target, shared)).await;
     let connection = opened
         .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
         .map_err(|source| DialError::Connect {
@@ -191,10 +169,9 @@ async fn connect_to(
     }
 }
 
-async fn open(target: SocketAddr, shared: &Shared, keepalive: Keepalive) -> io::Result<Connection> {
+async fn open(target: SocketAddr, shared: &Shared) -> io::Result<Connection> {
     let stream = TcpStream::connect(target).await?;
     stream.set_nodelay(true)?;
-    keepalive.apply(&stream)?;
     match &shared.credentials {
         Some(credentials) => credentials.connect(stream).await,
         None => Ok(Connection::plaintext(stream)),

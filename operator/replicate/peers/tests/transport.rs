@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use crate::support::{Claim, InboxCall, Recorder, Replica, free, peers, start, wait_until};
 use api::ShardId;
 use operator_identity::{Authority, Identity};
 use operator_peers::{Config, Directory, Peer, StartError, Transport};
-use perf_testing::{Link, Shape};
 use tokio::net::TcpListener;
 
 fn three() -> (Arc<Authority>, Vec<Replica>) {
@@ -48,41 +46,6 @@ fn messages_reach_each_replica_in_order() {
             assert_eq!(received(&inbox.calls()), texts);
         }
     }
-}
-
-/// The limit lies between the 3 s of the kernel's probes and the 20 s of the pings.
-#[test]
-fn a_connection_whose_packets_are_lost_ends_before_its_ping() {
-    perf_testing::with_links(|| {
-        let shape = Shape {
-            round_trip: Duration::ZERO,
-            rate: 100,
-            loss: 0,
-        };
-        let link = Link::new(shape).unwrap();
-        let authority = Arc::new(Authority::generate().unwrap());
-        let replica = |id, address| {
-            let directory = Directory::new(peers([(1, free())]));
-            Replica::start(&Claim::of(id, &authority), address, directory)
-        };
-        let [idle, busy] = [2, 3].map(|id| replica(id, (link.server(), 0).into()));
-        let sender = replica(1, free());
-        let addresses = [(2, &idle), (3, &busy)].map(|(id, to)| (id, link.to(to.address.port())));
-        sender.directory.replace(peers(addresses));
-        sender.send_until_received(2, "before", &idle.inbox);
-        sender.send_until_received(3, "before", &busy.inbox);
-        sender.inbox.clear();
-
-        link.set_cut(true);
-        let cut_at = Instant::now();
-        sender.send(3, "lost");
-        sender.inbox.wait_for(&InboxCall::Unreachable(2));
-        sender.inbox.wait_for(&InboxCall::Unreachable(3));
-        assert!(cut_at.elapsed() < Duration::from_secs(10));
-
-        link.set_cut(false);
-        sender.send_until_received(2, "after", &idle.inbox);
-    });
 }
 
 #[test]

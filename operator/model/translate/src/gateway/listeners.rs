@@ -140,7 +140,7 @@ pub(super) fn translate_listeners(
 }
 
 impl Listeners {
-    /// The lists stay in memory, and one that grows has room for at least four listeners.
+    /// These lists stay in memory. A `Vec` that grows by itself would reserve at least four elements.
     fn with_capacity(listeners: usize) -> Self {
         let mut empty = Self::default();
         empty.own.statuses.reserve_exact(listeners);

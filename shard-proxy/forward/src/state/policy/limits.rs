@@ -59,7 +59,7 @@ pub(crate) struct Limits {
     /// Gateways with counts that the other shards do not have yet.
     unsent: Mutex<Vec<Arc<GatewayLimits>>>,
     silent_peers: AtomicU32,
-    /// The socket of the exchange, for [`Limits::wake_exchange`].
+    /// The socket for the datagrams of other shards. It stays empty if it cannot be bound.
     exchange_socket: OnceLock<UdpSocket>,
     keys: Arc<Quota>,
     served: Gateways,

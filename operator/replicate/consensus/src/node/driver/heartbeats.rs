@@ -152,6 +152,14 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         }
     }
 
+    /// Call it before a leader appends entries. They can keep this thread busy, and only a heartbeat
+    /// renews the lease.
+    pub(super) fn renew_lease_after_rest(&mut self) {
+        if self.pace() == Pace::AtRest {
+            self.core.send_omitted_heartbeat();
+        }
+    }
+
     /// Adds the stamp to an outgoing heartbeat.
     pub(super) fn stamp(&mut self, message: &mut Message) {
         if message.get_msg_type() == MessageType::MsgHeartbeat {

@@ -60,6 +60,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
         }
         let reserved = self.store.reserve(Store::entry_bytes(64));
         reserved.map_err(|error| MembershipError::DiskFull(Chain(&error).to_string()))?;
+        self.renew_lease_after_rest();
         let id = self.core.propose_change(change);
         id.map(Some).ok_or(MembershipError::Busy)
     }

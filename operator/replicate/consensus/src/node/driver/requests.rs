@@ -8,7 +8,6 @@ use super::pending::Caller;
 use super::{Driver, HANDOVER_TICKS_MAX};
 use crate::chunk::split;
 use crate::core::EntryId;
-use crate::core::Pace;
 use crate::error::ProposeError;
 use crate::mutation::{self, Mutation};
 use crate::node::queues::{Proposal, Request};
@@ -17,10 +16,6 @@ use crate::store::Store;
 
 impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
     pub(crate) fn propose(&mut self, proposal: Proposal<S::Output>) {
-        // The proposal can keep this thread busy, and only a heartbeat renews the lease.
-        if self.pace() == Pace::AtRest {
-            self.core.send_omitted_heartbeat();
-        }
         let entries = split(self.next_proposal, &proposal.data);
         self.next_proposal += 1;
         let caller = Caller::Proposal {
@@ -73,6 +68,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
             self.metrics.refused.fetch_add(1, Ordering::Relaxed);
             ProposeError::DiskFull(Chain(&error).to_string())
         })?;
+        self.renew_lease_after_rest();
         // Raft rejects entries during a transfer of leadership. It either accepts or rejects all entries of one call.
         let mut last = None;
         for data in entries {

@@ -11,9 +11,10 @@ use raft::eraftpb::{Message, MessageType};
 use tokio::sync::oneshot;
 
 use super::Driver;
+use crate::MembershipChange;
 use crate::config::Config;
 use crate::node::budget::ByteBudget;
-use crate::node::queues::Proposal;
+use crate::node::queues::{Proposal, Request};
 use crate::outbox::Outbox;
 use crate::state_machine::Observed;
 use crate::store::fake::FakeDisk;
@@ -103,6 +104,15 @@ impl Group {
             reply: oneshot::channel().0,
             permit: ByteBudget::new(1).acquire(1).unwrap(),
         });
+        self.replicate();
+    }
+
+    fn request(&mut self, request: Request) {
+        self.members[0].request(request);
+        self.replicate();
+    }
+
+    fn replicate(&mut self) {
         self.members[0].process_ready().unwrap();
         while self.deliver() {}
     }
@@ -144,13 +154,23 @@ fn heartbeats_are_frequent_for_a_second_after_a_change() {
 }
 
 #[test]
-fn a_change_begins_with_the_heartbeat_that_was_omitted() {
-    let mut group = Group::at_rest();
-    while group.run(1) == 0 {}
-    assert_eq!(group.run(3), 0);
-    group.propose();
-    let lease_until = group.members[0].end_round().lease_until;
-    assert_eq!(lease_until, TICK * (group.ticks + 8));
+fn each_kind_of_entry_begins_with_the_heartbeat_that_was_omitted() {
+    let appends: [fn(&mut Group); 3] = [
+        Group::propose,
+        |group| group.request(Request::Barrier(oneshot::channel().0)),
+        |group| {
+            let change = MembershipChange::Remove(3);
+            group.request(Request::ChangeMembership(change, oneshot::channel().0));
+        },
+    ];
+    for append in appends {
+        let mut group = Group::at_rest();
+        while group.run(1) == 0 {}
+        assert_eq!(group.run(3), 0);
+        append(&mut group);
+        let lease_until = group.members[0].end_round().lease_until;
+        assert_eq!(lease_until, TICK * (group.ticks + 8));
+    }
 }
 
 #[test]

@@ -40,7 +40,6 @@ const BUFFER_BYTES: usize = 2 * 1024 * 1024;
 
 struct Exchange {
     own: ShardId,
-    socket: Option<UdpSocket>,
     peers: BTreeMap<ShardId, Peer>,
     /// By the id of their buckets, as of the last greeting.
     audiences: HashMap<u64, Audience>,
@@ -72,14 +71,12 @@ impl Limits {
         let socket = bind(address).inspect_err(|error| {
             tracing::warn!(%address, %error, "no socket for the counts of rate limits; this shard applies each limit alone");
         });
-        let duplicate = || socket.as_ref().ok()?.try_clone().ok();
-        if let Some(socket) = duplicate() {
-            self.exchange_socket.get_or_init(|| socket);
-        }
-        let bound = duplicate();
+        let bound = socket.ok().and_then(|socket| {
+            let socket = self.exchange_socket.get_or_init(|| socket);
+            socket.try_clone().ok()
+        });
         let exchange = Exchange {
             own,
-            socket: socket.ok(),
             peers: BTreeMap::new(),
             audiences: HashMap::new(),
             callers: BTreeMap::new(),
@@ -137,9 +134,9 @@ impl Exchange {
     fn receive_until(&mut self, limits: &Limits, until: Instant) {
         let mut buffer = [0; BYTES_MAX];
         while let Some(rest) = until.checked_duration_since(Instant::now()) {
-            let Some(socket) = self
-                .socket
-                .as_ref()
+            let Some(socket) = limits
+                .exchange_socket
+                .get()
                 .filter(|socket| socket.set_read_timeout(Some(rest)).is_ok())
             else {
                 return std::thread::sleep(rest);
@@ -174,9 +171,9 @@ impl Exchange {
             .get(&question.gateway)?
             .datagram_key;
         // The peer repeats a question whose answer is lost.
-        let _ = self
-            .socket
-            .as_ref()?
+        let _ = limits
+            .exchange_socket
+            .get()?
             .send_to(&self.refreshes.answer(question, bytes, &key)?, sender);
         Some(())
     }
@@ -328,7 +325,7 @@ impl Exchange {
             }
         }
         for peer in self.peers.values_mut() {
-            peer.flush(self.socket.as_ref(), limits);
+            peer.flush(limits);
         }
     }
 
@@ -363,7 +360,7 @@ impl Exchange {
             .as_ref()
             .is_some_and(|datagram| !datagram.has_room(counts.len()))
         {
-            peer.flush(self.socket.as_ref(), limits);
+            peer.flush(limits);
         }
         let datagram = peer.unsent.get_or_insert_with(|| {
             self.sequence += 1;
@@ -392,8 +389,8 @@ impl Peer {
         self.heard_at.elapsed() >= SILENT_AFTER
     }
 
-    fn flush(&mut self, socket: Option<&UdpSocket>, limits: &Limits) {
-        if let Some((datagram, socket)) = self.unsent.take().zip(socket)
+    fn flush(&mut self, limits: &Limits) {
+        if let Some((datagram, socket)) = self.unsent.take().zip(limits.exchange_socket.get())
             && socket.send_to(&datagram.0, self.address).is_err()
         {
             limits.events.count(Event::CountsLost);
@@ -413,11 +410,9 @@ mod tests {
     fn the_first_limit_ends_the_sleep_of_the_exchange() {
         let limits = Limits::new(Arc::default(), Arc::default());
         let socket = bind(([127, 0, 0, 1], 0).into()).unwrap();
-        let duplicate = socket.try_clone().unwrap();
-        limits.exchange_socket.set(duplicate).unwrap();
+        limits.exchange_socket.set(socket).unwrap();
         let mut exchange = Exchange {
             own: ShardId(0),
-            socket: Some(socket),
             peers: BTreeMap::new(),
             audiences: HashMap::new(),
             callers: BTreeMap::new(),
@@ -441,7 +436,6 @@ mod tests {
         let peers = [(sender, Peer::new(([127, 0, 0, 1], 1).into()))].into();
         let mut exchange = Exchange {
             own: ShardId(0),
-            socket: None,
             peers,
             audiences: HashMap::new(),
             callers: BTreeMap::new(),
