@@ -49,18 +49,34 @@ pub use tenant::{
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::CustomResourceExt;
 
+/// The name of a CRD, and the function that derives the CRD from its type.
+type LazyCrd = (&'static str, fn() -> CustomResourceDefinition);
+
+fn lazy_crds() -> [LazyCrd; 8] {
+    fn of<T: CustomResourceExt>() -> LazyCrd {
+        (T::crd_name(), T::crd)
+    }
+    [
+        of::<ShardPool>(),
+        of::<tenant::Tenant>(),
+        of::<client_policy::ClientPolicy>(),
+        of::<route_filter::RouteFilter>(),
+        of::<security_policy::SecurityPolicy>(),
+        of::<traffic_policy::TrafficPolicy>(),
+        of::<backend_policy::BackendPolicy>(),
+        of::<rollback::Rollback>(),
+    ]
+}
+
 /// The CRDs, as they are in the chart.
 pub fn crds() -> [CustomResourceDefinition; 8] {
-    [
-        ShardPool::crd(),
-        tenant::Tenant::crd(),
-        client_policy::ClientPolicy::crd(),
-        route_filter::RouteFilter::crd(),
-        security_policy::SecurityPolicy::crd(),
-        traffic_policy::TrafficPolicy::crd(),
-        backend_policy::BackendPolicy::crd(),
-        rollback::Rollback::crd(),
-    ]
+    lazy_crds().map(|(_, derive)| derive())
+}
+
+/// The CRD with a name such as `tenants.shardway.dev`. It does not derive the other CRDs.
+pub fn crd(name: &str) -> Option<CustomResourceDefinition> {
+    let mut crds = lazy_crds().into_iter();
+    crds.find_map(|(own, derive)| (own == name).then(derive))
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use std::sync::{LazyLock, OnceLock};
 
 use api::Kind;
 use api::Problem;
+use api_yaml::{Budget, Scalars, Tree};
 use serde_json::Value;
 
 use self::node::Node;
@@ -65,10 +66,8 @@ fn schemas(kind: &str) -> Option<&'static Versions> {
         let compile = |version: &Value| Node::compile(&version["schema"]["openAPIV3Schema"]);
         let plural = kind.info().plural;
         if kind.info().group == api::POOL_GROUP {
-            let ours = api_pool::crds()
-                .into_iter()
-                .filter(|crd| crd.spec.names.plural == plural);
-            let versions = ours.map(|crd| {
+            let ours = api_pool::crd(&format!("{plural}.{}", api::POOL_GROUP));
+            let versions = ours.into_iter().map(|crd| {
                 let version = with_implicit_fields(&crd)["spec"]["versions"][0].take();
                 (
                     crd.spec.versions[0].name.clone(),
@@ -105,9 +104,13 @@ fn version_texts(crd: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 fn read_version(text: &str) -> Value {
+    let yaml = without_descriptions(&format!("    {text}\n"));
+    let read = |part| Tree::parse(&part, Scalars::Typed, &mut Budget::default())?.value();
     // The CRDs are part of this program, and a test reads each of them.
-    serde_saphyr::from_str(&without_descriptions(&format!("    {text}\n")))
-        .unwrap_or_else(|error| panic!("an embedded CRD is not readable: {error}"))
+    match api_yaml::split(&yaml).next().map(read) {
+        Some(Ok((version, _))) => version,
+        other => panic!("an embedded CRD is not readable: {other:?}"),
+    }
 }
 
 /// Descriptions are most of a CRD's text, and skipping lines is much faster than parsing them.

@@ -225,7 +225,9 @@ async function refuseCertificate(namespace: string) {
 /** OpenSSL checks the chain in the handshake, and sends an alert. */
 async function distrust(namespace: string, ...more: string[]) {
   const { host, port } = await addressOf(up, namespace, 'https');
-  const flags = ['-connect', `${host}:${port}`, '-servername', 'shop.test', '-verify_return_error', ...more];
+  // Reading the system's CAs would cost ten times as much as the handshake.
+  const withoutCas = ['-no-CAfile', '-no-CApath', '-no-CAstore'];
+  const flags = ['-connect', `${host}:${port}`, '-servername', 'shop.test', '-verify_return_error', ...withoutCas, ...more];
   return () => execFile('openssl', ['s_client', ...flags], { timeout: 5000 }, () => {}).stdin?.end();
 }
 async function authorize(namespace: string, credentials: string) {

@@ -279,7 +279,7 @@ mod tests {
     fn each_fault_that_ci_lacks_is_in_one_job() {
         let jobs = JOBS.iter().filter(|job| job.name.starts_with("faults-"));
         assert_eq!(jobs.count(), FAULT_JOBS);
-        let list = "a  one\nupgrade-shards  in CI\nb  two\nc  three\nd  four\n";
+        let list = "a  one\nupgrade-operators  in CI\nb  two\nc  three\nd  four\n";
         let parts = (0..FAULT_JOBS).flat_map(|part| faults_of_part(list, part));
         let mut injected: Vec<&str> = parts.collect();
         injected.sort_unstable();

@@ -10,11 +10,7 @@ use crate::workspace::{self, debug_programs, link_programs};
 use crate::{build, cluster};
 
 /// The faults of `cargo xtask fault` that `--ci` injects. `--full` injects the others.
-pub(super) const FAULTS: &[&str] = &[
-    "operator-leader-killed",
-    "upgrade-operators",
-    "upgrade-shards",
-];
+pub(super) const FAULTS: &[&str] = &["operator-leader-killed", "upgrade-operators"];
 
 /// The only test of [`nextest::CLUSTER`] that `--ci` has.
 pub(super) const CHART_TEST: &str =

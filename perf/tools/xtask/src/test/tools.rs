@@ -83,7 +83,7 @@ fn for_main_paths() -> Variables {
 
 fn for_other_processes() -> Variables {
     let results = [
-        (Counterpart::Chromium, setup::chromium()),
+        (Counterpart::Chromium, setup::headless_chromium()),
         (Counterpart::Nginx, setup::program("nginx", "nginx-light")),
         (
             Counterpart::Envoy,
