@@ -76,16 +76,6 @@ pub(crate) fn chromium() -> Result<PathBuf, String> {
         .ok_or_else(|| format!("no Chromium on the PATH starts; install Chrome, or set {variable}"))
 }
 
-/// Returns the browser for pages that Playwright drives. Chromium's headless shell has no windows,
-/// and so needs about half the CPU. Without a package for it, this is [`chromium`].
-pub(crate) fn headless_chromium() -> Result<PathBuf, String> {
-    const SHELL: &str = "chromium-headless-shell";
-    if std::env::var_os(Counterpart::Chromium.variable()).is_some() {
-        return chromium();
-    }
-    program(SHELL, SHELL).or_else(|_| chromium())
-}
-
 /// Ubuntu's package has only a script, which fails unless a snap is installed.
 fn starts(browser: &Path) -> bool {
     let output = Command::new(browser).arg("--version").output();

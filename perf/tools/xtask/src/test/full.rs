@@ -12,7 +12,7 @@ use super::in_cluster::{self, conformance};
 use super::install;
 use super::nextest::Nextest;
 use super::tiers::{self, Run};
-use super::{searches, stages};
+use super::{processes, searches, stages};
 use crate::workspace::{self, cargo, debug_programs, root, target};
 use crate::{build, machine, node, setup, suites};
 
@@ -34,7 +34,7 @@ pub(super) const JOBS: &[Job] = &[
     Job { name: "conformance",  run: conformance_suites,   description: "our conformance tests, and the four reports" },
     Job { name: "neighbours",   run: neighbours,           description: "other tools beside Shardway" },
     Job { name: "suites",       run: public_suites,        description: "the public suites" },
-    Job { name: "local",        run: local,                description: "documentation tests, the Go modules, observe" },
+    Job { name: "local",        run: local,                description: "the console's long tests, documentation tests, the Go modules, observe" },
     Job { name: "searches",     run: searches::systems,    description: "the simulations, the histories and chaos, with new seeds" },
     Job { name: "fuzz",         run: searches::decoders,   description: "each fuzz target, with a new seed" },
     Job { name: "installation", run: installation,         description: "an installation of the last commit with Cargo" },
@@ -142,6 +142,9 @@ fn public_suites(run: &mut Run<'_>) -> Result<(), String> {
 
 fn local(run: &mut Run<'_>) -> Result<(), String> {
     let stages = &mut run.stages;
+    stages.run("the console in a browser: long tests", || {
+        run.nextest.run_processes(processes::LONG_IN_BROWSER)
+    })?;
     stages.run("documentation tests", || {
         let mut command = cargo();
         command.args(["test", "--locked", "--workspace", "--doc"]);

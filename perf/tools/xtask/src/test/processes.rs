@@ -22,6 +22,16 @@ pub(super) const GUIDES: &[&str] = &[
 /// The tests of the console's page with running programs.
 pub(super) const BROWSER: &[&str] = &["console::"];
 
+/// The longest tests of [`BROWSER`]. Only `--full` runs them, so that `--ci` fits into its time on a
+/// slow machine.
+pub(super) const LONG_IN_BROWSER: &[&str] = &[
+    "console::editor_forms",
+    "console::editor_routes",
+    "console::flags",
+    "console::outages",
+    "console::tenants",
+];
+
 /// The filter of nextest for all tests with real processes.
 pub(super) const ALL: &str = "package(perf-e2e)";
 
@@ -41,6 +51,12 @@ pub(super) fn named(starts: &[&str], names: &[String]) -> Result<String, String>
 pub(super) fn others() -> String {
     let starts = [MAIN_PATHS, GUIDES, BROWSER].concat();
     format!("{ALL} & not {}", beginning_with(&starts))
+}
+
+/// The filter for the tests of [`BROWSER`] that `--ci` runs.
+pub(super) fn short_in_browser() -> String {
+    let (all, long) = (beginning_with(BROWSER), beginning_with(LONG_IN_BROWSER));
+    format!("{ALL} & {all} & not {long}")
 }
 
 fn beginning_with(starts: &[&str]) -> String {

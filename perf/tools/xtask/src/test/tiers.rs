@@ -78,7 +78,7 @@ pub(super) fn ci(run: &mut Run<'_>) -> Result<(), String> {
         nextest.run(&processes::others())
     })?;
     stages.run("the console in a browser", || {
-        nextest.run_processes(processes::BROWSER)
+        nextest.run(&processes::short_in_browser())
     })?;
     stages.run("chaos with a fixed seed", || chaos(&["--ci"]))?;
 

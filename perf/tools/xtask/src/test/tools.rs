@@ -40,6 +40,7 @@ pub(super) fn install(tests: ToolsFor) -> Variables {
         ToolsFor::AllTests => {
             variables.extend(for_main_paths());
             variables.extend(for_other_processes());
+            variables.extend(headless_shell());
         }
     }
     variables
@@ -83,7 +84,7 @@ fn for_main_paths() -> Variables {
 
 fn for_other_processes() -> Variables {
     let results = [
-        (Counterpart::Chromium, setup::headless_chromium()),
+        (Counterpart::Chromium, setup::chromium()),
         (Counterpart::Nginx, setup::program("nginx", "nginx-light")),
         (
             Counterpart::Envoy,
@@ -93,6 +94,17 @@ fn for_other_processes() -> Variables {
         (Counterpart::Processors, crate::go::example_processors()),
     ];
     variables(results)
+}
+
+/// Chromium without windows and settings, in which the console's tests need less CPU. They use the
+/// complete browser if the user has named one, or if the distribution lacks this package.
+fn headless_shell() -> Option<(String, OsString)> {
+    const SHELL: &str = "chromium-headless-shell";
+    if std::env::var_os(Counterpart::Chromium.variable()).is_some() {
+        return None;
+    }
+    let path = setup::program(SHELL, SHELL).ok()?;
+    Some(("SHARDWAY_HEADLESS_SHELL".to_owned(), path.into()))
 }
 
 /// Installs the packages of the [`SCRIPTS`] below the target folder, unless they are there.

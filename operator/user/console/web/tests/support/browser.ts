@@ -25,8 +25,9 @@ after(async () => (await browser)?.close());
 
 /** Opens a tab with its own cookies until the end of the test. The test fails after an exception, a logged error or a violation of the CSP. */
 export async function newTab(t: TestContext, baseURL: string, options: BrowserContextOptions = {}): Promise<Page> {
+  const executablePath = process.env.SHARDWAY_HEADLESS_SHELL ?? process.env.SHARDWAY_CHROMIUM;
   // A busy machine needs minutes to start a browser.
-  browser ??= chromium.launch({ executablePath: process.env.SHARDWAY_CHROMIUM, timeout: 300_000, args: FLAGS });
+  browser ??= chromium.launch({ executablePath, timeout: 300_000, args: FLAGS });
   const defaults = { baseURL, locale: 'en-US', viewport: { width: 1280, height: 800 }, reducedMotion: 'reduce' } as const;
   const context = await (await browser).newContext({ ...defaults, ...options });
   context.setDefaultTimeout(DEADLINE_MS);
