@@ -1,4 +1,4 @@
-//! The two builds that tests use: all programs without optimisation, and an optimised shard.
+//! The two builds that tests use: all programs in the profile `dev`, and an optimised shard.
 
 mod message;
 mod scope;
@@ -19,7 +19,7 @@ pub(crate) const WITH_CLIPPY: [(&str, &str); 1] = [("RUSTC_WORKSPACE_WRAPPER", "
 /// The profile of the optimised programs of tests.
 pub(crate) const COUNTED: &str = "counted";
 
-/// Builds all programs of the workspace without optimisation, with the features that tests use, and returns their folder.
+/// Builds all programs of the workspace in the profile `dev`, with the features that tests use, and returns their folder.
 pub(crate) fn programs() -> Result<PathBuf, String> {
     let mut command = cargo();
     command.args(["build", "--locked", "--workspace", "--bins"]);

@@ -16,7 +16,7 @@ pub(super) const FAULTS: &[&str] = &["operator-leader-killed", "upgrade-operator
 pub(super) const CHART_TEST: &str =
     "installed::the_chart_serves_requests_and_uninstall_leaves_only_crds";
 
-/// Starts the shared cluster, and tests the chart with the unoptimised programs. The test ends with `helm uninstall`.
+/// Starts the shared cluster, and tests the chart with the programs of the profile `dev`. The test ends with `helm uninstall`.
 pub(super) fn chart(
     stages: &mut Stages,
     nextest: &Nextest,

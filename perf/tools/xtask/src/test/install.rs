@@ -50,7 +50,7 @@ fn as_in_the_readme(nextest: &Nextest) -> Result<(), String> {
 }
 
 /// Runs the command that the releases up to 0.2.1 have documented. It builds three times, so this
-/// test leaves the optimisation out.
+/// test uses the profile `dev`.
 fn as_three_packages(nextest: &Nextest) -> Result<(), String> {
     let folder = empty_folder()?;
     dependencies::restore(&folder.join("build/debug"));

@@ -97,13 +97,17 @@ fn for_other_processes() -> Variables {
 }
 
 /// Chromium without windows and settings, in which the console's tests need less CPU. They use the
-/// complete browser if the user has named one, or if the distribution lacks this package.
+/// complete browser if the user has named one, or if the shell cannot be installed.
 fn headless_shell() -> Option<(String, OsString)> {
     const SHELL: &str = "chromium-headless-shell";
     if std::env::var_os(Counterpart::Chromium.variable()).is_some() {
         return None;
     }
-    let path = setup::program(SHELL, SHELL).ok()?;
+    let path = setup::program(SHELL, SHELL)
+        .inspect_err(|_| {
+            println!("xtask: no {SHELL}; the console's tests use the complete browser");
+        })
+        .ok()?;
     Some(("SHARDWAY_HEADLESS_SHELL".to_owned(), path.into()))
 }
 
