@@ -4,8 +4,9 @@
 //!   bytes --read--> text --split--> Part --Tree::parse--> Tree --value--> JSON value, remarks
 //! ```
 //!
-//! A library parses the syntax. This crate adds what kubectl does differently from YAML 1.2: encodings, separators, streams of JSON, the
-//! types of scalars, and merge keys.
+//! A library parses the syntax, unless `shortcut` knows all of it. This crate adds what kubectl does
+//! differently from YAML 1.2: encodings, separators, streams of JSON, the types of scalars, and
+//! merge keys.
 //!
 //! **Invariants**
 //! - A value is the one that kubectl would send, or there is an [`Error`] or a [`Remark`]. A test of `operator-objects` compares with kubectl.
@@ -20,6 +21,7 @@ mod explain;
 mod parse;
 mod report;
 mod scalar;
+mod shortcut;
 mod split;
 mod syntax;
 mod text;

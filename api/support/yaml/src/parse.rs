@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use granit_parser::{Event, ScalarStyle, ScanError, Span, StructureStyle};
+use granit_parser::{Event, ScalarStyle, ScanError, StructureStyle};
 
 use crate::budget::{Budget, DEPTH_MAX, Size};
 use crate::explain::{ignored_rest, syntax_error, too_deep};
 use crate::report::{Error, Remark};
 use crate::scalar::{Scalar, Scalars};
+use crate::shortcut;
 use crate::split::Part;
 use crate::syntax::{line_remark, parser, prepare, rephrase, scalar_remark};
 use crate::tree::{Node, Shape, Tree};
@@ -22,20 +23,19 @@ impl Tree {
     /// # Errors
     /// A syntax error, or a limit that the document or the file exceeds.
     pub fn parse(part: &Part<'_>, scalars: Scalars, budget: &mut Budget) -> Result<Self, Error> {
-        let mut text = prepare(part);
         budget.next_document();
+        if let Some(events) = shortcut::events(part.text) {
+            let mut builder = Builder::new(part, scalars, budget);
+            builder.tree.nodes.reserve(events.len());
+            for (event, line) in &events {
+                builder.add(event, *line, None)?;
+            }
+            return Ok(builder.finish());
+        }
+        let mut text = prepare(part);
         let before = budget.clone();
         loop {
-            let builder = Builder {
-                part,
-                text: &text,
-                scalars,
-                budget,
-                tree: Self::default(),
-                open: Vec::new(),
-                anchors: BTreeMap::new(),
-            };
-            let error = match builder.run()? {
+            let error = match Builder::new(part, scalars, budget).run(&text)? {
                 Ok(tree) => return Ok(tree),
                 Err(error) => error,
             };
@@ -56,7 +56,6 @@ fn in_file(part: &Part<'_>, error: Error) -> Error {
 
 struct Builder<'a> {
     part: &'a Part<'a>,
-    text: &'a str,
     scalars: Scalars,
     budget: &'a mut Budget,
     tree: Tree,
@@ -77,11 +76,22 @@ struct Extent {
     has_brackets: bool,
 }
 
-impl Builder<'_> {
+impl<'a> Builder<'a> {
+    fn new(part: &'a Part<'a>, scalars: Scalars, budget: &'a mut Budget) -> Self {
+        Self {
+            part,
+            scalars,
+            budget,
+            tree: Tree::default(),
+            open: Vec::new(),
+            anchors: BTreeMap::new(),
+        }
+    }
+
     /// The inner error is one of syntax.
-    fn run(mut self) -> Result<Result<Tree, ScanError>, Error> {
+    fn run(mut self, text: &str) -> Result<Result<Tree, ScanError>, Error> {
         let mut rest = None;
-        for parsed in parser(self.text) {
+        for parsed in parser(text) {
             let is_complete = self.open.is_empty() && !self.tree.nodes.is_empty();
             match parsed {
                 Ok((event, span)) if is_complete && event.is_node() => {
@@ -89,12 +99,12 @@ impl Builder<'_> {
                     rest =
                         (!span.is_empty() || event.scalar().is_none()).then(|| span.start.line());
                 }
-                Ok((event, span)) => self.add(&event, span)?,
+                Ok((event, span)) => self.add(&event, span.start.line(), span.slice(text))?,
                 // A scalar as the root is itself the mistake, such as a key without a space after its colon.
                 Err(error)
                     if is_complete
                         && self.tree.nodes.len() > 1
-                        && rephrase(self.text, &error).is_none() =>
+                        && rephrase(text, &error).is_none() =>
                 {
                     rest = Some(error.marker().line());
                 }
@@ -104,8 +114,12 @@ impl Builder<'_> {
                 break;
             }
         }
+        self.tree.rest = rest.map(|line| in_file(self.part, ignored_rest(text, line.max(1))));
+        Ok(Ok(self.finish()))
+    }
+
+    fn finish(self) -> Tree {
         let (mut tree, part) = (self.tree, self.part);
-        tree.rest = rest.map(|line| in_file(part, ignored_rest(self.text, line.max(1))));
         if !part.is_json {
             tree.remarks.extend(line_remark(part));
         }
@@ -113,11 +127,13 @@ impl Builder<'_> {
         if let Some(list) = items.map(|(_, value)| tree.resolve(value)) {
             tree.items = tree.children(list).collect();
         }
-        Ok(Ok(tree))
+        tree
     }
 
-    fn add(&mut self, event: &Event<'_>, span: Span) -> Result<(), Error> {
-        let line = self.part.line + span.start.line().max(1) - 1;
+    /// `line` counts from the start of the document. `source` is a scalar as it is written, if it can
+    /// have escapes.
+    fn add(&mut self, event: &Event<'_>, line: usize, source: Option<&str>) -> Result<(), Error> {
+        let line = self.part.line + line.max(1) - 1;
         let mut extent = Extent {
             at: self.tree.nodes.len(),
             anchor: event.anchor_id().unwrap_or_default(),
@@ -130,7 +146,7 @@ impl Builder<'_> {
         };
         let shape = match event {
             Event::Scalar(text, style, _, tag) => {
-                self.check_scalar(text, *style, span, line);
+                self.check_scalar(text, *style, source.unwrap_or(text), line);
                 extent.size.bytes += text.len();
                 let is_plain = *style == ScalarStyle::Plain;
                 Shape::Scalar(Scalar::new(text, is_plain, tag.as_deref(), self.scalars))
@@ -174,8 +190,7 @@ impl Builder<'_> {
         Ok(())
     }
 
-    fn check_scalar(&mut self, text: &str, style: ScalarStyle, span: Span, line: usize) {
-        let source = span.slice(self.text).unwrap_or(text);
+    fn check_scalar(&mut self, text: &str, style: ScalarStyle, source: &str, line: usize) {
         // JSON has its own rules for escapes.
         let style = match self.part.is_json {
             true => ScalarStyle::SingleQuoted,
