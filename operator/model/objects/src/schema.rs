@@ -66,15 +66,12 @@ fn schemas(kind: &str) -> Option<&'static Versions> {
         let compile = |version: &Value| Node::compile(&version["schema"]["openAPIV3Schema"]);
         let plural = kind.info().plural;
         if kind.info().group == api::POOL_GROUP {
-            let ours = api_pool::crd(&format!("{plural}.{}", api::POOL_GROUP));
-            let versions = ours.into_iter().map(|crd| {
-                let version = with_implicit_fields(&crd)["spec"]["versions"][0].take();
-                (
-                    crd.spec.versions[0].name.clone(),
-                    lazy(Box::new(move || compile(&version))),
-                )
-            });
-            return versions.collect();
+            let Some(crd) = api_pool::crd(&format!("{plural}.{}", api::POOL_GROUP)) else {
+                return Versions::new();
+            };
+            let version = with_implicit_fields(&crd)["spec"]["versions"][0].take();
+            let name = crd.spec.versions[0].name.clone();
+            return Versions::from([(name, lazy(Box::new(move || compile(&version))))]);
         }
         let crds = api_gateway_types::CRDS
             .iter()

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use serde_json::{Map, Value};
 
 pub(super) use self::expression::Expression;
-use self::expression::{Fold, Operator};
+use self::expression::{Fold, Test};
 
 /// The result of a rule for a value. `None` if the rule has a form that only the library knows, or if its evaluation fails.
 pub(super) fn evaluate(rule: &Expression, value: &Value) -> Option<bool> {
@@ -77,6 +77,21 @@ impl<'a> Term<'a> {
         Some((0..size).map(|position| self.item(position)))
     }
 
+    fn as_object(&self) -> Option<&'a Map<String, Value>> {
+        match self {
+            Self::Object(fields) => Some(fields),
+            _ => None,
+        }
+    }
+
+    fn equals(&self, other: &Self) -> Option<bool> {
+        match (self, other) {
+            // Most texts differ in their length.
+            (Self::Text(one), Self::Text(other)) => Some(one == other),
+            _ => Some(self.compare(other)?.is_eq()),
+        }
+    }
+
     fn compare(&self, other: &Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Bool(one), Self::Bool(other)) => Some(one.cmp(other)),
@@ -88,63 +103,101 @@ impl<'a> Term<'a> {
 }
 
 impl<'a> Scope<'a, '_> {
+    /// Most parts of a rule are conditions, and a `bool` is much cheaper to return than a [`Term`].
     fn condition(&self, expression: &'a Expression) -> Option<bool> {
-        match self.term(expression)? {
-            Term::Bool(holds) => Some(holds),
-            _ => None,
-        }
-    }
-
-    fn object(&self, expression: &'a Expression) -> Option<&'a Map<String, Value>> {
-        match self.term(expression)? {
-            Term::Object(fields) => Some(fields),
-            _ => None,
-        }
-    }
-
-    fn term(&self, expression: &'a Expression) -> Option<Term<'a>> {
-        Some(match expression {
-            Expression::Constant(value) => Term::of(value)?,
-            Expression::List(items) => {
-                let items = items.iter().map(|item| self.term(item));
-                Term::BuiltList(items.collect::<Option<_>>()?)
-            }
-            Expression::Variable(later) => (0..*later)
-                .try_fold(self, |scope, _| scope.outer)?
-                .term
-                .clone(),
-            Expression::Select(object, name) => Term::of(self.object(object)?.get(name)?)?,
+        match expression {
             Expression::Has(object, name) => match self.object(object)?.get(name) {
                 // Only the schema says whether this is a property, which then counts as absent.
-                Some(Value::Null) => return None,
-                value => Term::Bool(value.is_some()),
+                Some(Value::Null) => None,
+                value => Some(value.is_some()),
             },
-            Expression::Not(operand) => Term::Bool(!self.condition(operand)?),
-            Expression::Size(operand) => Term::Int(self.term(operand)?.size()?.try_into().ok()?),
-            Expression::IsIp(text) => match self.term(text)? {
-                Term::Text(text) => Term::Bool(is_ip(text)),
-                _ => return None,
+            Expression::Not(operand) => Some(!self.condition(operand)?),
+            Expression::IsIp(text) => Some(is_ip(self.text(text)?)),
+            Expression::Matches(text, pattern) => Some(pattern.is_match(self.text(text)?)),
+            Expression::And(both) => Some(self.condition(&both[0])? && self.condition(&both[1])?),
+            Expression::Or(both) => Some(self.condition(&both[0])? || self.condition(&both[1])?),
+            Expression::Test(test, both) => {
+                holds(*test, &self.term(&both[0])?, &self.term(&both[1])?)
+            }
+            Expression::Conditional(operands) => self.condition(self.branch(operands)?),
+            Expression::Constant(_)
+            | Expression::List(_)
+            | Expression::Variable(_)
+            | Expression::Select(..)
+            | Expression::Size(_)
+            | Expression::Index(_)
+            | Expression::Add(_)
+            | Expression::Fold(_)
+            | Expression::Unsupported => match self.term(expression)? {
+                Term::Bool(holds) => Some(holds),
+                _ => None,
             },
-            Expression::Matches(text, pattern) => match self.term(text)? {
-                Term::Text(text) => Term::Bool(pattern.is_match(text)),
-                _ => return None,
+        }
+    }
+
+    fn branch(&self, [condition, yes, no]: &'a [Expression; 3]) -> Option<&'a Expression> {
+        Some(if self.condition(condition)? { yes } else { no })
+    }
+
+    fn variable(&self, later: usize) -> Option<&Term<'a>> {
+        let scope = (0..later).try_fold(self, |scope, _| scope.outer)?;
+        Some(&scope.term)
+    }
+
+    #[inline]
+    fn object(&self, expression: &'a Expression) -> Option<&'a Map<String, Value>> {
+        match expression {
+            Expression::Variable(later) => self.variable(*later)?.as_object(),
+            _ => self.computed(expression)?.as_object(),
+        }
+    }
+
+    fn text(&self, expression: &'a Expression) -> Option<&'a str> {
+        match self.term(expression)? {
+            Term::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Most operands are constants or fields, which then need no call.
+    #[inline(always)]
+    fn term(&self, expression: &'a Expression) -> Option<Term<'a>> {
+        match expression {
+            Expression::Constant(value) => Term::of(value),
+            Expression::Variable(later) => self.variable(*later).cloned(),
+            Expression::Select(object, name) => Term::of(self.object(object)?.get(name)?),
+            _ => self.computed(expression),
+        }
+    }
+
+    fn computed(&self, expression: &'a Expression) -> Option<Term<'a>> {
+        match expression {
+            Expression::Constant(_) | Expression::Variable(_) | Expression::Select(..) => {
+                self.term(expression)
+            }
+            Expression::List(items) => {
+                let items = items.iter().map(|item| self.term(item));
+                items.collect::<Option<_>>().map(Term::BuiltList)
+            }
+            Expression::Size(operand) => {
+                Some(Term::Int(self.term(operand)?.size()?.try_into().ok()?))
+            }
+            Expression::Index(both) => match self.term(&both[1])? {
+                Term::Int(position) => self.term(&both[0])?.item(position.try_into().ok()?),
+                _ => None,
             },
-            Expression::And(both) => {
-                Term::Bool(self.condition(&both[0])? && self.condition(&both[1])?)
-            }
-            Expression::Or(both) => {
-                Term::Bool(self.condition(&both[0])? || self.condition(&both[1])?)
-            }
-            Expression::Binary(operator, both) => {
-                binary(*operator, &self.term(&both[0])?, &self.term(&both[1])?)?
-            }
-            Expression::Conditional(operands) => {
-                let [condition, yes, no] = &**operands;
-                self.term(if self.condition(condition)? { yes } else { no })?
-            }
-            Expression::Fold(fold) => self.fold(fold)?,
-            Expression::Unsupported => return None,
-        })
+            Expression::Add(both) => add(&self.term(&both[0])?, &self.term(&both[1])?),
+            Expression::Conditional(operands) => self.term(self.branch(operands)?),
+            Expression::Fold(fold) => self.fold(fold),
+            Expression::Has(..)
+            | Expression::Not(_)
+            | Expression::IsIp(_)
+            | Expression::Matches(..)
+            | Expression::And(_)
+            | Expression::Or(_)
+            | Expression::Test(..) => self.condition(expression).map(Term::Bool),
+            Expression::Unsupported => None,
+        }
     }
 
     fn fold(&self, fold: &'a Fold) -> Option<Term<'a>> {
@@ -167,33 +220,31 @@ impl<'a> Scope<'a, '_> {
     }
 }
 
-fn binary<'a>(operator: Operator, one: &Term<'a>, other: &Term<'a>) -> Option<Term<'a>> {
+fn holds<'a>(test: Test, one: &Term<'a>, other: &Term<'a>) -> Option<bool> {
     let order = || one.compare(other);
-    Some(Term::Bool(match (operator, one, other) {
-        (Operator::Equal, ..) => order()?.is_eq(),
-        (Operator::NotEqual, ..) => order()?.is_ne(),
-        (Operator::Less, ..) => order()?.is_lt(),
-        (Operator::LessOrEqual, ..) => order()?.is_le(),
-        (Operator::Greater, ..) => order()?.is_gt(),
-        (Operator::GreaterOrEqual, ..) => order()?.is_ge(),
-        (Operator::In, ..) => other.items()?.try_fold(false, |is_found, item| {
-            Some(is_found || one.compare(&item?)?.is_eq())
+    Some(match (test, one, other) {
+        (Test::Equal, ..) => one.equals(other)?,
+        (Test::NotEqual, ..) => !one.equals(other)?,
+        (Test::Less, ..) => order()?.is_lt(),
+        (Test::LessOrEqual, ..) => order()?.is_le(),
+        (Test::Greater, ..) => order()?.is_gt(),
+        (Test::GreaterOrEqual, ..) => order()?.is_ge(),
+        (Test::In, ..) => other.items()?.try_fold(false, |is_found, item| {
+            Some(is_found || one.equals(&item?)?)
         })?,
-        (Operator::StartsWith, Term::Text(text), Term::Text(part)) => text.starts_with(part),
-        (Operator::EndsWith, Term::Text(text), Term::Text(part)) => text.ends_with(part),
-        (Operator::Contains, Term::Text(text), Term::Text(part)) => text.contains(part),
-        (Operator::Index, _, Term::Int(position)) => {
-            return one.item(usize::try_from(*position).ok()?);
-        }
-        (Operator::Add, Term::Int(one), Term::Int(other)) => {
-            return one.checked_add(*other).map(Term::Int);
-        }
-        (Operator::Add, ..) => {
-            let items = one.items()?.chain(other.items()?);
-            return items.collect::<Option<_>>().map(Term::BuiltList);
-        }
-        _ => return None,
-    }))
+        (Test::StartsWith, Term::Text(text), Term::Text(part)) => text.starts_with(part),
+        (Test::EndsWith, Term::Text(text), Term::Text(part)) => text.ends_with(part),
+        (Test::Contains, Term::Text(text), Term::Text(part)) => text.contains(part),
+        (Test::StartsWith | Test::EndsWith | Test::Contains, ..) => return None,
+    })
+}
+
+fn add<'a>(one: &Term<'a>, other: &Term<'a>) -> Option<Term<'a>> {
+    if let (Term::Int(one), Term::Int(other)) = (one, other) {
+        return one.checked_add(*other).map(Term::Int);
+    }
+    let items = one.items()?.chain(other.items()?);
+    items.collect::<Option<_>>().map(Term::BuiltList)
 }
 
 /// Whether a text is an IP address.

@@ -20,16 +20,18 @@ pub(in crate::schema) enum Expression {
     Matches(Box<Self>, Regex),
     And(Box<[Self; 2]>),
     Or(Box<[Self; 2]>),
-    Binary(Operator, Box<[Self; 2]>),
+    Test(Test, Box<[Self; 2]>),
+    Index(Box<[Self; 2]>),
+    Add(Box<[Self; 2]>),
     Conditional(Box<[Self; 3]>),
     Fold(Box<Fold>),
     /// Only the library can evaluate it. The rule still has a shortcut for the values that do not reach this part.
     Unsupported,
 }
 
-/// An operator that needs both of its operands.
+/// A condition that needs both of its operands.
 #[derive(Clone, Copy)]
-pub(in crate::schema) enum Operator {
+pub(in crate::schema) enum Test {
     Equal,
     NotEqual,
     Less,
@@ -40,8 +42,6 @@ pub(in crate::schema) enum Operator {
     StartsWith,
     EndsWith,
     Contains,
-    Index,
-    Add,
 }
 
 /// The loop to which the parser expands `all`, `exists`, `exists_one`, `filter` and `map`.
@@ -118,9 +118,9 @@ fn compile_call(call: &CallExpr, variables: &[&str]) -> Option<Expression> {
             let pattern = Regex::new(literal(pattern)?.as_str()?).ok()?;
             Expression::Matches(operand(text).into(), pattern)
         }
-        (name, &[one, other]) => {
-            Expression::Binary(operator(name)?, [one, other].map(operand).into())
-        }
+        (operators::INDEX, &[one, other]) => Expression::Index([one, other].map(operand).into()),
+        (operators::ADD, &[one, other]) => Expression::Add([one, other].map(operand).into()),
+        (name, &[one, other]) => Expression::Test(test(name)?, [one, other].map(operand).into()),
         _ => return None,
     })
 }
@@ -137,20 +137,18 @@ fn compile_fold(fold: &ComprehensionExpr, variables: &[&str]) -> Expression {
     }))
 }
 
-fn operator(name: &str) -> Option<Operator> {
+fn test(name: &str) -> Option<Test> {
     Some(match name {
-        operators::EQUALS => Operator::Equal,
-        operators::NOT_EQUALS => Operator::NotEqual,
-        operators::LESS => Operator::Less,
-        operators::LESS_EQUALS => Operator::LessOrEqual,
-        operators::GREATER => Operator::Greater,
-        operators::GREATER_EQUALS => Operator::GreaterOrEqual,
-        operators::IN => Operator::In,
-        operators::INDEX => Operator::Index,
-        operators::ADD => Operator::Add,
-        "startsWith" => Operator::StartsWith,
-        "endsWith" => Operator::EndsWith,
-        "contains" => Operator::Contains,
+        operators::EQUALS => Test::Equal,
+        operators::NOT_EQUALS => Test::NotEqual,
+        operators::LESS => Test::Less,
+        operators::LESS_EQUALS => Test::LessOrEqual,
+        operators::GREATER => Test::Greater,
+        operators::GREATER_EQUALS => Test::GreaterOrEqual,
+        operators::IN => Test::In,
+        "startsWith" => Test::StartsWith,
+        "endsWith" => Test::EndsWith,
+        "contains" => Test::Contains,
         _ => return None,
     })
 }
