@@ -7,6 +7,7 @@ mod tests;
 use std::borrow::Borrow;
 use std::fmt;
 use std::ops::{Bound, Index, RangeBounds};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 pub use self::iter::{Iter, Range};
 
@@ -16,12 +17,14 @@ const CHUNK_MAX: usize = 64;
 /// An ordered map with the usual methods of `BTreeMap`.
 ///
 /// Cost: a search is O(log n). One insertion in 32 also moves the list of the chunks, which takes
-/// about 10 µs with a million entries.
-#[derive(Clone)]
+/// about 10 µs with a million entries. A map holds up to `u32::MAX` entries.
 pub struct SortedMap<K, V> {
     /// No chunk is empty.
     chunks: Vec<Vec<(K, V)>>,
-    len: usize,
+    len: u32,
+    /// The chunk of the last search. Most searches are near the last one, and each step of a binary
+    /// search over the chunks would wait for the memory. Any value gives the same results.
+    recent_chunk: AtomicU32,
 }
 
 /// Where an entry is, or would be inserted.
@@ -44,12 +47,13 @@ impl<K, V> SortedMap<K, V> {
         Self {
             chunks: Vec::new(),
             len: 0,
+            recent_chunk: AtomicU32::new(0),
         }
     }
 
     /// The number of entries.
     pub fn len(&self) -> usize {
-        self.len
+        self.len as usize
     }
 
     /// Whether the map has no entries.
@@ -64,7 +68,7 @@ impl<K, V> SortedMap<K, V> {
 
     /// The entries, in the order of their keys.
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter::new(&self.chunks, self.len)
+        Iter::new(&self.chunks, self.len())
     }
 
     /// The entries, in the order of their keys.
@@ -101,7 +105,7 @@ impl<K, V> SortedMap<K, V> {
             !chunk.is_empty()
         });
         release_room(&mut self.chunks);
-        self.len = self.chunks.iter().map(Vec::len).sum();
+        self.len = self.chunks.iter().map(|chunk| chunk.len() as u32).sum();
     }
 
     fn at(&self, position: Position) -> &(K, V) {
@@ -128,7 +132,7 @@ impl<K, V> SortedMap<K, V> {
             Some(_) => {}
         }
         insert_tightly(&mut self.chunks[position.chunk], position.offset, entry);
-        self.len += 1;
+        self.len = self.len.strict_add(1);
         position
     }
 }
@@ -246,7 +250,15 @@ impl<K: Ord, V> SortedMap<K, V> {
         let Some((_, later)) = self.chunks.split_first() else {
             return Err(Position::default());
         };
-        let chunk = later.partition_point(|chunk| chunk[0].0.borrow() <= key);
+        let begins_before = |chunk: &Vec<(K, V)>| chunk[0].0.borrow() <= key;
+        let mut chunk = (self.recent_chunk.load(Ordering::Relaxed) as usize).min(later.len());
+        let (up_to_recent, after_recent) = later.split_at(chunk);
+        if !up_to_recent.last().is_none_or(begins_before)
+            || after_recent.first().is_some_and(begins_before)
+        {
+            chunk = later.partition_point(begins_before);
+            self.recent_chunk.store(chunk as u32, Ordering::Relaxed);
+        }
         let found = self.chunks[chunk].binary_search_by(|(other, _)| other.borrow().cmp(key));
         let position = |offset| Position { chunk, offset };
         found.map(position).map_err(position)
@@ -288,6 +300,16 @@ impl<'a, K: Ord, V> Entry<'a, K, V> {
 impl<K, V> Default for SortedMap<K, V> {
     fn default() -> Self {
         Self::new()
+    }
+}
+
+impl<K: Clone, V: Clone> Clone for SortedMap<K, V> {
+    fn clone(&self) -> Self {
+        Self {
+            chunks: self.chunks.clone(),
+            len: self.len,
+            recent_chunk: AtomicU32::new(0),
+        }
     }
 }
 
