@@ -253,7 +253,5 @@ fn apply(entries: &mut EntrySet, delta: &GatewayDelta) {
     if delta.removed {
         *entries = EntrySet::default();
     }
-    for op in &delta.ops {
-        entries.apply(op);
-    }
+    entries.apply_all(&delta.ops);
 }

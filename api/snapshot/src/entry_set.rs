@@ -95,6 +95,45 @@ impl EntrySet {
         self.set(&op.key, op.value.as_deref());
     }
 
+    /// Applies operations in their order. Ascending keys after the last one are the fastest.
+    pub fn apply_all(&mut self, ops: &[Op]) {
+        match self.appended_by(ops) {
+            Some(entries) => self.append(&entries),
+            None => ops.iter().for_each(|op| self.apply(op)),
+        }
+    }
+
+    /// The entries of the operations, if each has a value and a key after all earlier ones.
+    pub(crate) fn appended_by<'a>(&self, ops: &'a [Op]) -> Option<Vec<(&'a [u8], &'a [u8])>> {
+        let last = self.chunks.get_max().and_then(|last| last.entries().last());
+        let keys = last.map(|(key, _)| key).into_iter();
+        let keys = keys.chain(ops.iter().map(|op| op.key.as_slice()));
+        if !keys.is_sorted_by(|one, next| one < next) {
+            return None;
+        }
+        let entry = |op: &'a Op| Some((op.key.as_slice(), op.value.as_deref()?));
+        ops.iter().map(entry).collect()
+    }
+
+    /// Adds entries with the keys of [`EntrySet::appended_by`]. It writes each chunk once.
+    pub(crate) fn append(&mut self, entries: &[(&[u8], impl AsRef<[u8]>)]) {
+        if entries.is_empty() {
+            return;
+        }
+        let has_room = |last: &Chunk| last.byte_len() <= self.chunk_bytes_max;
+        let last = if self.chunks.get_max().is_some_and(has_room) {
+            self.chunks.remove_max()
+        } else {
+            None
+        };
+        for (key, value) in entries {
+            self.hash.insert(key, value.as_ref());
+        }
+        self.len += entries.len();
+        let chunks = Chunk::after_append(last.as_ref(), entries, self.chunk_bytes_max);
+        self.chunks.extend(chunks);
+    }
+
     /// As [`EntrySet::apply`].
     pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
         let chunk = self.chunk_for(key).cloned();

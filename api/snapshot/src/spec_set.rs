@@ -85,6 +85,19 @@ impl SpecSet {
         self.set(&op.key, op.value.as_deref());
     }
 
+    /// As [`EntrySet::apply_all`].
+    pub fn apply_all(&mut self, ops: &[Op]) {
+        let Some(entries) = self.packed.appended_by(ops) else {
+            return ops.iter().for_each(|op| self.apply(op));
+        };
+        let packed = entries.into_iter().map(|(key, value)| {
+            self.hash.insert(key, value);
+            (key, pack(value))
+        });
+        let packed: Vec<_> = packed.collect();
+        self.packed.append(&packed);
+    }
+
     /// As [`EntrySet::set`].
     pub fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
         self.replace(key, self.value(key).as_deref(), value);
@@ -156,6 +169,18 @@ mod tests {
             assert!(specs.differs(&before, key.as_bytes()));
             let differing = Vec::from_iter(specs.keys_that_differ(&before));
             assert_eq!(differing, Vec::from_iter(value.map(|_| key.as_bytes())));
+        }
+    }
+
+    #[test]
+    fn many_operations_have_the_effect_of_single_ones() {
+        let (mut together, mut single) = (SpecSet::default(), SpecSet::default());
+        for keys in [[1, 2], [3, 4], [4, 5], [7, 6]] {
+            let ops = keys.map(|key: u8| Op::put(&key, &keys));
+            together.apply_all(&ops);
+            ops.iter().for_each(|op| single.apply(op));
+            assert_eq!(together.hash(), single.hash());
+            assert_eq!(together.to_ops(), single.to_ops());
         }
     }
 }

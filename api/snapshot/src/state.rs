@@ -307,13 +307,9 @@ impl RoutingSnapshot {
         if let Some(reason) = self.fault(&delta) {
             return Applied::Invalid { reason };
         }
-        for op in &delta.facts.ops {
-            self.facts.apply(op);
-        }
+        self.facts.apply_all(&delta.facts.ops);
         self.record_replaced_specs(index, &delta);
-        for op in &delta.specs {
-            self.specs.apply(op);
-        }
+        self.specs.apply_all(&delta.specs);
         for gateway in &delta.gateways {
             self.add_if_part(&gateway.gateway);
             let chain = self.gateways.entry(gateway.gateway.clone()).or_default();

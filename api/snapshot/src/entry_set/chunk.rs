@@ -35,10 +35,8 @@ impl Chunk {
         let after = &rest[replaced.map_or(0, |entry| entry.len())..];
         let bytes = match value {
             Some(value) => {
-                // A Raft entry has less than 4 GiB.
-                let [key_len, value_len] =
-                    [key, value].map(|part| (part.len() as u32).to_le_bytes());
-                [before, &key_len, &value_len, key, value, after].concat()
+                let lengths = lengths(key, value);
+                [before, lengths.as_flattened(), key, value, after].concat()
             }
             None => [before, after].concat(),
         };
@@ -50,6 +48,29 @@ impl Chunk {
             bytes_max
         };
         divide(&bytes, wanted_bytes, bytes_max)
+    }
+
+    /// The chunks that replace `chunk` if it gets entries with later, ascending keys.
+    pub(super) fn after_append(
+        chunk: Option<&Self>,
+        entries: &[(&[u8], impl AsRef<[u8]>)],
+        bytes_max: usize,
+    ) -> Vec<Self> {
+        let mut chunks = Vec::new();
+        let mut bytes = Vec::with_capacity(bytes_max);
+        bytes.extend_from_slice(chunk.map_or(&[], |chunk| &chunk.0));
+        for (key, value) in entries {
+            let value = value.as_ref();
+            if !bytes.is_empty() && bytes.len() + (Framed { key, value }).len() > bytes_max {
+                chunks.push(Self(bytes.as_slice().into()));
+                bytes.clear();
+            }
+            for part in [lengths(key, value).as_flattened(), key, value] {
+                bytes.extend_from_slice(part);
+            }
+        }
+        chunks.extend((!bytes.is_empty()).then(|| Self(bytes.into())));
+        chunks
     }
 
     /// Each key with its value.
@@ -69,6 +90,12 @@ impl Chunk {
     pub(super) fn byte_len(&self) -> usize {
         self.0.len()
     }
+}
+
+/// The bytes before the key of an entry.
+fn lengths(key: &[u8], value: &[u8]) -> [[u8; LENGTH_BYTES]; 2] {
+    // A Raft entry has less than 4 GiB.
+    [key, value].map(|part| (part.len() as u32).to_le_bytes())
 }
 
 /// Cuts entries into chunks. A chunk ends when it has `wanted_bytes`, or the next entry does not fit.

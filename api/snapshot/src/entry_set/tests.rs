@@ -43,6 +43,29 @@ proptest! {
         prop_assert!(set.iter().eq(pairs(&tree)));
         prop_assert_eq!(&set, &set.to_ops().iter().collect());
     }
+
+    #[test]
+    fn many_operations_have_the_effect_of_single_ones(
+        mut changes in prop::collection::vec((key(), prop::option::weighted(0.95, value())), 1..60),
+        is_sorted in prop::bool::weighted(0.8),
+        at_once in 1..10_usize,
+    ) {
+        if is_sorted {
+            changes.sort();
+        }
+        let ops: Vec<_> = changes.into_iter().map(|(key, value)| Op { key, value }).collect();
+        let (mut together, mut single) = (EntrySet::default(), EntrySet::default());
+        for ops in ops.chunks(at_once) {
+            together.apply_all(ops);
+            ops.iter().for_each(|op| single.apply(op));
+            prop_assert_eq!((together.len(), together.hash()), (single.len(), single.hash()));
+            prop_assert!(together.iter().eq(single.iter()));
+        }
+        for chunk in &together.chunks {
+            let fits = chunk.byte_len() <= together.chunk_bytes_max;
+            prop_assert!(fits || chunk.entries().count() == 1);
+        }
+    }
 }
 
 #[test]
