@@ -61,7 +61,8 @@ impl TableKey {
     pub(super) fn seal(&self, row: &[&[u8]], value: &[u8]) -> Result<Vec<u8>, Unspecified> {
         let mut nonce = [0; NONCE_LEN];
         rand::fill(&mut nonce)?;
-        let mut sealed = value.to_vec();
+        let mut sealed = Vec::with_capacity(value.len() + AES_256_GCM_SIV.tag_len() + NONCE_LEN);
+        sealed.extend_from_slice(value);
         let tag = self.values.seal_in_place_separate_tag(
             Nonce::assume_unique_for_key(nonce),
             Aad::from(name(row)),
@@ -88,7 +89,8 @@ impl TableKey {
 
 /// The parts of a row's name with their lengths, so that no two rows have the same.
 fn name(row: &[&[u8]]) -> Vec<u8> {
-    let mut name = Vec::new();
+    let lengths = row.iter().map(|part| size_of::<u64>() + part.len());
+    let mut name = Vec::with_capacity(lengths.sum());
     for part in row {
         name.extend_from_slice(&(part.len() as u64).to_le_bytes());
         name.extend_from_slice(part);
