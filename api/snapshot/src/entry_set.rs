@@ -95,7 +95,7 @@ impl EntrySet {
         self.set(&op.key, op.value.as_deref());
     }
 
-    /// Applies operations in their order. Ascending keys after the last one are the fastest.
+    /// Applies operations in their order. That is fastest if their keys ascend, and follow all keys of the set.
     pub fn apply_all(&mut self, ops: &[Op]) {
         match self.appended_by(ops) {
             Some(entries) => self.append(&entries),
@@ -103,7 +103,7 @@ impl EntrySet {
         }
     }
 
-    /// The entries of the operations, if each has a value and a key after all earlier ones.
+    /// The entries of the operations, if [`EntrySet::append`] can add all of them.
     pub(crate) fn appended_by<'a>(&self, ops: &'a [Op]) -> Option<Vec<(&'a [u8], &'a [u8])>> {
         let last = self.chunks.get_max().and_then(|last| last.entries().last());
         let keys = last.map(|(key, _)| key).into_iter();
@@ -115,13 +115,13 @@ impl EntrySet {
         ops.iter().map(entry).collect()
     }
 
-    /// Adds entries with the keys of [`EntrySet::appended_by`]. It writes each chunk once.
+    /// Adds entries, and writes each chunk once. The keys must ascend, and follow all keys of the set.
     pub(crate) fn append(&mut self, entries: &[(&[u8], impl AsRef<[u8]>)]) {
         if entries.is_empty() {
             return;
         }
-        let has_room = |last: &Chunk| last.byte_len() <= self.chunk_bytes_max;
-        let last = if self.chunks.get_max().is_some_and(has_room) {
+        let is_within_limit = |last: &Chunk| last.byte_len() <= self.chunk_bytes_max;
+        let last = if self.chunks.get_max().is_some_and(is_within_limit) {
             self.chunks.remove_max()
         } else {
             None

@@ -21,9 +21,10 @@ const CHUNK_MAX: usize = 64;
 pub struct SortedMap<K, V> {
     /// No chunk is empty.
     chunks: Vec<Vec<(K, V)>>,
+    /// With 32 bits for this field and the next one, a map has the size of a `Vec` and a `usize`.
     len: u32,
     /// The chunk of the last search. Most searches are near the last one, and each step of a binary
-    /// search over the chunks would wait for the memory. Any value gives the same results.
+    /// search over the chunks is a cache miss. Any value gives the same results.
     recent_chunk: AtomicU32,
 }
 
@@ -250,13 +251,13 @@ impl<K: Ord, V> SortedMap<K, V> {
         let Some((_, later)) = self.chunks.split_first() else {
             return Err(Position::default());
         };
-        let begins_before = |chunk: &Vec<(K, V)>| chunk[0].0.borrow() <= key;
+        let starts_at_or_before = |chunk: &Vec<(K, V)>| chunk[0].0.borrow() <= key;
         let mut chunk = (self.recent_chunk.load(Ordering::Relaxed) as usize).min(later.len());
         let (up_to_recent, after_recent) = later.split_at(chunk);
-        if !up_to_recent.last().is_none_or(begins_before)
-            || after_recent.first().is_some_and(begins_before)
+        if !up_to_recent.last().is_none_or(starts_at_or_before)
+            || after_recent.first().is_some_and(starts_at_or_before)
         {
-            chunk = later.partition_point(begins_before);
+            chunk = later.partition_point(starts_at_or_before);
             self.recent_chunk.store(chunk as u32, Ordering::Relaxed);
         }
         let found = self.chunks[chunk].binary_search_by(|(other, _)| other.borrow().cmp(key));

@@ -4,9 +4,9 @@
 //!   bytes --read--> text --split--> Part --Tree::parse--> Tree --value--> JSON value, remarks
 //! ```
 //!
-//! A library parses the syntax, unless `shortcut` knows all of it. This crate adds what kubectl does
-//! differently from YAML 1.2: encodings, separators, streams of JSON, the types of scalars, and
-//! merge keys.
+//! A library parses the syntax, except that of simple documents, which `shortcut` reads. This crate
+//! adds what kubectl does differently from YAML 1.2: encodings, separators, streams of JSON, the types
+//! of scalars, and merge keys.
 //!
 //! **Invariants**
 //! - A value is the one that kubectl would send, or there is an [`Error`] or a [`Remark`]. A test of `operator-objects` compares with kubectl.

@@ -102,6 +102,7 @@ impl Scalar {
             Self::Bool(value) => value.to_string(),
             Self::Integer(value) => value.to_string(),
             Self::Float(value) => float_key(*value as f32),
+            // `to_string` would use the formatter.
             Self::Text(text) => String::from(&**text),
             Self::Merge => "<<".into(),
         })

@@ -3,11 +3,12 @@
 //! That syntax is printable ASCII with mappings and lists, in which each scalar and each pair of
 //! brackets ends in its line. The library reads all other documents, so it reports all errors.
 
+use granit_parser::StructureStyle::{Block, Flow};
 use granit_parser::{Event, ScalarStyle, StructureStyle};
 
 /// All events of a document are in memory together, so a longer one has no shortcut.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
-/// It bounds the recursion.
+/// The deepest nesting, which bounds the recursion.
 const DEPTH_MAX: usize = 32;
 /// The longest key that YAML permits.
 const KEY_BYTES_MAX: usize = 1024;
@@ -48,9 +49,9 @@ struct Reader<'t> {
 impl<'t> Reader<'t> {
     /// Reads a mapping whose keys are in this column, until the first line after it.
     fn mapping(&mut self, column: usize) -> Option<()> {
-        self.open(Event::MappingStart(StructureStyle::Block, 0, None))?;
+        self.open(Event::MappingStart(Block, 0, None))?;
         loop {
-            self.key(false)?;
+            self.key(Block)?;
             if self.is_at_end_of_line() {
                 self.next_line()?;
                 match self.indent? {
@@ -59,7 +60,7 @@ impl<'t> Reader<'t> {
                     _ => return None,
                 }
             } else {
-                self.value(false)?;
+                self.value(Block)?;
                 self.next_line()?;
             }
             if self.indent != Some(column) {
@@ -70,15 +71,15 @@ impl<'t> Reader<'t> {
 
     /// Reads a list whose dashes are in this column, until the first line after it.
     fn list(&mut self, column: usize) -> Option<()> {
-        self.open(Event::SequenceStart(StructureStyle::Block, 0, None))?;
+        self.open(Event::SequenceStart(Block, 0, None))?;
         while self.indent == Some(column) && self.is_at_item() {
             let item = self.rest[1..].trim_ascii_start();
             let column_of_item = column + self.rest.len() - item.len();
             self.rest = item;
-            if scalar(item, false).is_some_and(|(_, after)| after.starts_with(':')) {
+            if scalar(item, Block).is_some_and(|(_, after)| after.starts_with(':')) {
                 self.mapping(column_of_item)?;
             } else {
-                self.value(false)?;
+                self.value(Block)?;
                 self.next_line()?;
             }
         }
@@ -86,8 +87,8 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads a key and its colon.
-    fn key(&mut self, is_in_brackets: bool) -> Option<()> {
-        let (key, after) = scalar(self.rest, is_in_brackets)?;
+    fn key(&mut self, within: StructureStyle) -> Option<()> {
+        let (key, after) = scalar(self.rest, within)?;
         let is_short = self.rest.len() - after.len() <= KEY_BYTES_MAX;
         self.events.push((key, self.line));
         self.rest = after.strip_prefix(':')?;
@@ -95,20 +96,20 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads a scalar, or brackets with their content.
-    fn value(&mut self, is_in_brackets: bool) -> Option<()> {
+    fn value(&mut self, within: StructureStyle) -> Option<()> {
         if self.skip('{') {
-            self.open(Event::MappingStart(StructureStyle::Flow, 0, None))?;
+            self.open(Event::MappingStart(Flow, 0, None))?;
             self.entries_until('}', |reader| {
-                reader.key(true)?;
-                reader.value(true)
+                reader.key(Flow)?;
+                reader.value(Flow)
             })?;
             self.close(Event::MappingEnd);
         } else if self.skip('[') {
-            self.open(Event::SequenceStart(StructureStyle::Flow, 0, None))?;
-            self.entries_until(']', |reader| reader.value(true))?;
+            self.open(Event::SequenceStart(Flow, 0, None))?;
+            self.entries_until(']', |reader| reader.value(Flow))?;
             self.close(Event::SequenceEnd);
         } else {
-            let (value, after) = scalar(self.rest, is_in_brackets)?;
+            let (value, after) = scalar(self.rest, within)?;
             self.events.push((value, self.line));
             self.rest = after;
         }
@@ -182,7 +183,7 @@ impl<'t> Reader<'t> {
 }
 
 /// Returns the scalar at the start of a text, and the text after it.
-fn scalar(text: &str, is_in_brackets: bool) -> Option<(Event<'_>, &str)> {
+fn scalar(text: &str, within: StructureStyle) -> Option<(Event<'_>, &str)> {
     let (style, (content, after)) = match text.bytes().next()? {
         // The second quote of `''` then begins the text after the scalar, which no caller accepts.
         b'\'' => (ScalarStyle::SingleQuoted, text[1..].split_once('\'')?),
@@ -191,8 +192,8 @@ fn scalar(text: &str, is_in_brackets: bool) -> Option<(Event<'_>, &str)> {
             let parts = parts.filter(|(content, _)| !content.contains('\\'))?;
             (ScalarStyle::DoubleQuoted, parts)
         }
-        first if begins_word(first) => {
-            let end = unquoted_len(text.as_bytes(), is_in_brackets);
+        first if is_ordinary(first) => {
+            let end = unquoted_len(text.as_bytes(), within);
             (ScalarStyle::Plain, text.split_at(end))
         }
         _ => return None,
@@ -200,19 +201,22 @@ fn scalar(text: &str, is_in_brackets: bool) -> Option<(Event<'_>, &str)> {
     Some((Event::Scalar(content.into(), style, 0, None), after))
 }
 
-fn begins_word(byte: u8) -> bool {
+/// Whether a character has no meaning in YAML at the start of a scalar, or after a colon.
+fn is_ordinary(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'/'
 }
 
 /// The length of a scalar without quotes, without the spaces after it.
-fn unquoted_len(text: &[u8], is_in_brackets: bool) -> usize {
+fn unquoted_len(text: &[u8], within: StructureStyle) -> usize {
     let mut len = 0;
     for (at, byte) in text.iter().enumerate() {
         match byte {
             b' ' => {}
+            // A comment begins after a space.
             b'#' if at > len => break,
-            b':' if !text.get(at + 1).copied().is_some_and(begins_word) => break,
-            b',' | b'[' | b']' | b'{' | b'}' if is_in_brackets => break,
+            // The colon of `a:80` or `http://` is text. Any other colon can end a key.
+            b':' if !text.get(at + 1).copied().is_some_and(is_ordinary) => break,
+            b',' | b'[' | b']' | b'{' | b'}' if within == Flow => break,
             _ => len = at + 1,
         }
     }

@@ -142,6 +142,7 @@ pub(crate) fn scalar_remark(
     is_in_brackets: bool,
 ) -> Option<String> {
     let is_plain = style == ScalarStyle::Plain;
+    // The test for ASCII is much faster than the search.
     let message = if !source.is_ascii() && source.contains(char::REPLACEMENT_CHARACTER) {
         "a value has bytes that are not UTF-8, which become U+FFFD; save the file as UTF-8"
     } else if is_plain && is_in_brackets && (text.contains('?') || text.starts_with(':')) {
