@@ -51,9 +51,19 @@ impl Manifest {
     /// An invalid document is an error of its own and does not affect the others: a syntax error ends at the next `---`. A file above a limit
     /// gives only one error.
     pub fn read(text: &str, budget: &mut Budget) -> Self {
+        Self::read_with(text, budget, &mut |_| {})
+    }
+
+    /// As [`Manifest::read`], and calls `visit` with each valid document before it parses the next one.
+    pub fn read_with(
+        text: &str,
+        budget: &mut Budget,
+        visit: &mut dyn FnMut(&mut Document),
+    ) -> Self {
         budget.next_file();
         let mut manifest = Self::default();
         for part in api_yaml::split(text) {
+            let first = manifest.documents.len();
             match manifest.add_part(&part, budget) {
                 Err(error) if error.exceeds_budget => {
                     return Self::refused(error.line, error.message);
@@ -66,6 +76,9 @@ impl Manifest {
                     "the file has more than the maximum of {ENTRIES_MAX} mistakes and documents without a name; split it"
                 );
                 return Self::refused(part.line, message);
+            }
+            for document in manifest.documents[first..].iter_mut().flatten() {
+                visit(document);
             }
         }
         manifest

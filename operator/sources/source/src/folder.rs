@@ -33,7 +33,7 @@ pub(crate) enum Content {
     Text(String),
     /// Its text with the result of parsing it, for callers that need the documents too.
     Parsed(String, Manifest),
-    /// The same, with the work for each document that another thread has done.
+    /// The same, with the work for each document that another thread has done. Routes can lack their fields.
     Prepared(String, Manifest, PreparedDocuments),
     /// It cannot be read. Its objects keep their last state.
     Unreadable(Problem),
@@ -324,7 +324,7 @@ impl Folder {
                 continue;
             };
             if let Some(document) = file.duplicates.remove(&key) {
-                self.load(&path, document, None, &mut file, update);
+                self.load(&path, document, None, |_| {}, &mut file, update);
             }
             update.touched.insert(Arc::clone(&path));
             self.files.insert(path, file);

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use serde_json::{Map, Value};
 
 pub(super) use self::expression::Expression;
-use self::expression::{Fold, Test};
+use self::expression::{Fold, Predicate};
 
 /// The result of a rule for a value. `None` if the rule has a form that only the library knows, or if its evaluation fails.
 pub(super) fn evaluate(rule: &Expression, value: &Value) -> Option<bool> {
@@ -116,8 +116,8 @@ impl<'a> Scope<'a, '_> {
             Expression::Matches(text, pattern) => Some(pattern.is_match(self.text(text)?)),
             Expression::And(both) => Some(self.condition(&both[0])? && self.condition(&both[1])?),
             Expression::Or(both) => Some(self.condition(&both[0])? || self.condition(&both[1])?),
-            Expression::Test(test, both) => {
-                holds(*test, &self.term(&both[0])?, &self.term(&both[1])?)
+            Expression::Predicate(predicate, both) => {
+                holds(*predicate, &self.term(&both[0])?, &self.term(&both[1])?)
             }
             Expression::Conditional(operands) => self.condition(self.branch(operands)?),
             Expression::Constant(_)
@@ -170,6 +170,7 @@ impl<'a> Scope<'a, '_> {
         }
     }
 
+    /// The part of [`Scope::term`] that is not inlined.
     fn computed(&self, expression: &'a Expression) -> Option<Term<'a>> {
         match expression {
             Expression::Constant(_) | Expression::Variable(_) | Expression::Select(..) => {
@@ -195,7 +196,7 @@ impl<'a> Scope<'a, '_> {
             | Expression::Matches(..)
             | Expression::And(_)
             | Expression::Or(_)
-            | Expression::Test(..) => self.condition(expression).map(Term::Bool),
+            | Expression::Predicate(..) => self.condition(expression).map(Term::Bool),
             Expression::Unsupported => None,
         }
     }
@@ -220,22 +221,22 @@ impl<'a> Scope<'a, '_> {
     }
 }
 
-fn holds<'a>(test: Test, one: &Term<'a>, other: &Term<'a>) -> Option<bool> {
+fn holds<'a>(predicate: Predicate, one: &Term<'a>, other: &Term<'a>) -> Option<bool> {
     let order = || one.compare(other);
-    Some(match (test, one, other) {
-        (Test::Equal, ..) => one.equals(other)?,
-        (Test::NotEqual, ..) => !one.equals(other)?,
-        (Test::Less, ..) => order()?.is_lt(),
-        (Test::LessOrEqual, ..) => order()?.is_le(),
-        (Test::Greater, ..) => order()?.is_gt(),
-        (Test::GreaterOrEqual, ..) => order()?.is_ge(),
-        (Test::In, ..) => other.items()?.try_fold(false, |is_found, item| {
+    Some(match (predicate, one, other) {
+        (Predicate::Equal, ..) => one.equals(other)?,
+        (Predicate::NotEqual, ..) => !one.equals(other)?,
+        (Predicate::Less, ..) => order()?.is_lt(),
+        (Predicate::LessOrEqual, ..) => order()?.is_le(),
+        (Predicate::Greater, ..) => order()?.is_gt(),
+        (Predicate::GreaterOrEqual, ..) => order()?.is_ge(),
+        (Predicate::In, ..) => other.items()?.try_fold(false, |is_found, item| {
             Some(is_found || one.equals(&item?)?)
         })?,
-        (Test::StartsWith, Term::Text(text), Term::Text(part)) => text.starts_with(part),
-        (Test::EndsWith, Term::Text(text), Term::Text(part)) => text.ends_with(part),
-        (Test::Contains, Term::Text(text), Term::Text(part)) => text.contains(part),
-        (Test::StartsWith | Test::EndsWith | Test::Contains, ..) => return None,
+        (Predicate::StartsWith, Term::Text(text), Term::Text(part)) => text.starts_with(part),
+        (Predicate::EndsWith, Term::Text(text), Term::Text(part)) => text.ends_with(part),
+        (Predicate::Contains, Term::Text(text), Term::Text(part)) => text.contains(part),
+        (Predicate::StartsWith | Predicate::EndsWith | Predicate::Contains, ..) => return None,
     })
 }
 

@@ -1,15 +1,18 @@
 //! Parses and decodes the next files on other threads. That is nine tenths of reading a folder.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::thread;
 
-use api::Timestamp;
+use api::{Kind, Timestamp};
 use operator_objects::manifest::{Budget, Manifest};
 use operator_objects::{Decoded, Document, Provenance, Unused, decode};
+use serde_json::Value;
 
+use super::parse::parse_with;
 use super::{Change, Content, parse};
 use crate::digest::Digest;
 use crate::records::ObjectRecords;
@@ -32,6 +35,33 @@ pub(crate) struct Prepared {
 
 /// By the position of the document in its file.
 pub(crate) type PreparedDocuments = BTreeMap<usize, Prepared>;
+
+/// Gives a route its fields again, which [`prepare_text`] has dropped.
+pub(super) struct DroppedFields<'t> {
+    text: &'t str,
+    /// Few files need it: those with a duplicate, or with an object that has moved.
+    parsed_again: OnceCell<Manifest>,
+}
+
+impl<'t> DroppedFields<'t> {
+    pub(super) fn of(text: &'t str) -> Self {
+        Self {
+            text,
+            parsed_again: OnceCell::new(),
+        }
+    }
+
+    /// `position` is that of the document in its file. A document with fields stays as it is.
+    pub(super) fn restore(&self, position: usize, document: &mut Document) {
+        if !document.object.is_null() {
+            return;
+        }
+        let parse_again = || parse(self.text, &mut Budget::default());
+        if let Ok(whole) = &self.parsed_again.get_or_init(parse_again).documents[position] {
+            document.object.clone_from(&whole.object);
+        }
+    }
+}
 
 /// Calls `read` for each change in order, possibly with [`Content::Prepared`] instead of [`Content::Text`]. Without `records`, it only parses.
 pub(super) fn prepare_ahead(
@@ -74,9 +104,10 @@ pub(super) fn prepare_ahead(
 
 fn prepare_file(content: Content, records: Option<&ObjectRecords>, now: Timestamp) -> Content {
     let (manifest, text) = match content {
-        Content::Text(text) if text.len() <= FILE_BYTES_MAX => {
-            (parse(&text, &mut Budget::default()), text)
-        }
+        Content::Text(text) if text.len() <= FILE_BYTES_MAX => match records {
+            Some(records) => return prepare_text(text, records, now),
+            None => (parse(&text, &mut Budget::default()), text),
+        },
         Content::Parsed(text, manifest) => (manifest, text),
         other => return other,
     };
@@ -84,20 +115,45 @@ fn prepare_file(content: Content, records: Option<&ObjectRecords>, now: Timestam
     Content::Prepared(text, manifest, prepared.unwrap_or_default())
 }
 
+/// Prepares each route as soon as it is parsed, and drops its fields. Routes are most of a large
+/// folder, and the fields of a whole file would not fit into the CPU's cache.
+fn prepare_text(text: String, records: &ObjectRecords, now: Timestamp) -> Content {
+    let mut routes = Vec::new();
+    let manifest = parse_with(&text, &mut Budget::default(), &mut |document| {
+        if Kind::named(&document.group, &document.kind).is_some_and(|kind| kind.route().is_some()) {
+            routes.push(prepare_document(document, records, now));
+            document.object = Value::Null;
+        }
+    });
+    let mut routes = routes.into_iter();
+    let prepared = used_documents(&manifest).filter_map(|(position, document)| {
+        let prepared = if document.object.is_null() {
+            routes.next()?
+        } else {
+            prepare_document(document, records, now)
+        };
+        Some((position, prepared))
+    });
+    let prepared = prepared.collect();
+    Content::Prepared(text, manifest, prepared)
+}
+
 pub(super) fn prepare_documents(
     manifest: &Manifest,
     records: &ObjectRecords,
     now: Timestamp,
 ) -> PreparedDocuments {
+    used_documents(manifest)
+        .map(|(position, document)| (position, prepare_document(document, records, now)))
+        .collect()
+}
+
+/// The valid documents of the kinds that Shardway reads, with their positions.
+fn used_documents(manifest: &Manifest) -> impl Iterator<Item = (usize, &Document)> {
     let documents = manifest.documents.iter().enumerate();
-    let prepared = documents.filter_map(|(position, document)| {
-        let document = document
-            .as_ref()
-            .ok()
-            .filter(|document| Unused::of(&document.group, &document.kind).is_none())?;
-        Some((position, prepare_document(document, records, now)))
-    });
-    prepared.collect()
+    documents
+        .filter_map(|(position, document)| Some((position, document.as_ref().ok()?)))
+        .filter(|(_, document)| Unused::of(&document.group, &document.kind).is_none())
 }
 
 fn prepare_document(document: &Document, records: &ObjectRecords, now: Timestamp) -> Prepared {

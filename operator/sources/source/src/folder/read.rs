@@ -10,7 +10,7 @@ use operator_objects::manifest::{FieldLines, Fragment, Manifest};
 use operator_objects::spec::Event;
 use operator_objects::{Decoded, Document, FileLine, Problem, Provenance, Unused, decode};
 
-use super::ahead::{Prepared, PreparedDocuments};
+use super::ahead::{DroppedFields, Prepared, PreparedDocuments};
 use super::{File, Folder, Update};
 use crate::digest::Digest;
 use crate::placeholders;
@@ -53,8 +53,10 @@ impl Folder {
         let mut fragments = Vec::new();
         file.is_incomplete = false;
         let mut has_objects = file.has_used_objects();
+        let dropped_fields = DroppedFields::of(text);
         for (position, document) in manifest.documents.into_iter().enumerate() {
-            let document = match document {
+            let restore = |document: &mut Document| dropped_fields.restore(position, document);
+            let mut document = match document {
                 Ok(document) => document,
                 Err(error) => {
                     file.is_incomplete |= error.fragment.is_none();
@@ -104,6 +106,7 @@ impl Folder {
             }
             if self.is_duplicate(&key, path, update) {
                 self.add_duplicate(&key, path);
+                restore(&mut document);
                 file.duplicates.insert(key, document);
                 continue;
             }
@@ -112,6 +115,7 @@ impl Folder {
                 path,
                 document,
                 prepared.remove(&position),
+                restore,
                 &mut file,
                 update,
             );
@@ -164,12 +168,14 @@ impl Folder {
         }
     }
 
-    /// Loads an object from the file that defines it, unless it has not changed.
+    /// Loads an object from the file that defines it, unless it has not changed. A prepared document
+    /// can lack its fields until `restore` is called.
     pub(super) fn load(
         &mut self,
         path: &Arc<Path>,
         mut document: Document,
         prepared: Option<Prepared>,
+        restore: impl FnOnce(&mut Document),
         file: &mut File,
         update: &mut Update<'_>,
     ) {
@@ -209,7 +215,10 @@ impl Folder {
         }
         let decoded = match decoded {
             Some((assumed, decoded)) if assumed == provenance => decoded,
-            _ => decode(&document, &provenance),
+            _ => {
+                restore(&mut document);
+                decode(&document, &provenance)
+            }
         };
         let (event, message) = match decoded {
             Decoded::Object(object) => (Some(Event::Apply(object)), None),

@@ -490,3 +490,68 @@ fn the_later_version_of_a_large_file_wins() {
     let batch = update(&mut folder, &[("large.yaml", Some(&large_file(81)))]);
     assert_eq!(summary(&batch), [""; 0]);
 }
+
+#[test]
+fn a_route_among_many_files_can_be_a_duplicate_and_can_move() {
+    let route = |name: &str, host: &str| {
+        format!(
+            "---\napiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {{name: {name}, namespace: team}}\nspec: {{hostnames: [{host}]}}\n"
+        )
+    };
+    // Enough files for threads. Each Endpoints becomes no slice, so the positions change.
+    let change = |folder: &mut Folder, first: String, second: String| {
+        let endpoints = "{apiVersion: v1, kind: Endpoints, metadata: {name: none}}\n";
+        let texts = [first, second].map(|routes| format!("---\n{endpoints}{routes}"));
+        let texts = texts
+            .into_iter()
+            .chain(std::iter::repeat_n(String::new(), 20));
+        let files = texts.enumerate().map(|(number, text)| {
+            let path = Path::new(&format!("{number}.yaml")).into();
+            (path, Content::Text(text))
+        });
+        let batch = folder.update(files.collect(), &|_| false, Timestamp(1000));
+        let hosts = batch.events.into_iter().map(|event| match event {
+            Event::Apply(operator_objects::spec::Object::Route(route)) => route.hostnames.concat(),
+            other => panic!("{other:?}"),
+        });
+        hosts.collect::<Vec<_>>()
+    };
+    let mut folder = Folder::default();
+    let both = || route("b", "b.test") + &route("a", "second.test");
+    assert_eq!(
+        change(&mut folder, route("a", "first.test"), both()),
+        ["first.test", "b.test"]
+    );
+    // The first file no longer defines the route, so its duplicate is loaded.
+    let batch = update(&mut folder, &[("0.yaml", Some(""))]);
+    assert_eq!(summary(&batch), ["apply HTTPRoute team/a 2"]);
+    let hosts = change(
+        &mut folder,
+        route("b", "moved.test"),
+        route("a", "second.test"),
+    );
+    assert_eq!(hosts, ["moved.test"]);
+}
+
+#[test]
+fn an_unchanged_route_among_many_files_is_decoded_after_the_renaming_of_its_file() {
+    let files = |folder: &str| {
+        let files = (0..20).map(|number| {
+            let text = format!(
+                "apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nmetadata: {{name: r{number}}}\nspec: {{}}\n"
+            );
+            let path = Path::new(&format!("{folder}/{number}.yaml")).into();
+            (path, Content::Text(text))
+        });
+        files.collect::<Vec<_>>()
+    };
+    let mut folder = Folder::default();
+    let first = folder.update(files("old"), &|_| false, Timestamp(1000));
+    let second = folder.update(
+        files("new"),
+        &|path| path.starts_with("old"),
+        Timestamp(1000),
+    );
+    assert_eq!(summary(&first).len(), 20);
+    assert_eq!(summary(&second), summary(&first));
+}

@@ -20,7 +20,7 @@ pub(in crate::schema) enum Expression {
     Matches(Box<Self>, Regex),
     And(Box<[Self; 2]>),
     Or(Box<[Self; 2]>),
-    Test(Test, Box<[Self; 2]>),
+    Predicate(Predicate, Box<[Self; 2]>),
     Index(Box<[Self; 2]>),
     Add(Box<[Self; 2]>),
     Conditional(Box<[Self; 3]>),
@@ -31,7 +31,7 @@ pub(in crate::schema) enum Expression {
 
 /// A condition that needs both of its operands.
 #[derive(Clone, Copy)]
-pub(in crate::schema) enum Test {
+pub(in crate::schema) enum Predicate {
     Equal,
     NotEqual,
     Less,
@@ -120,7 +120,9 @@ fn compile_call(call: &CallExpr, variables: &[&str]) -> Option<Expression> {
         }
         (operators::INDEX, &[one, other]) => Expression::Index([one, other].map(operand).into()),
         (operators::ADD, &[one, other]) => Expression::Add([one, other].map(operand).into()),
-        (name, &[one, other]) => Expression::Test(test(name)?, [one, other].map(operand).into()),
+        (name, &[one, other]) => {
+            Expression::Predicate(predicate(name)?, [one, other].map(operand).into())
+        }
         _ => return None,
     })
 }
@@ -137,18 +139,18 @@ fn compile_fold(fold: &ComprehensionExpr, variables: &[&str]) -> Expression {
     }))
 }
 
-fn test(name: &str) -> Option<Test> {
+fn predicate(name: &str) -> Option<Predicate> {
     Some(match name {
-        operators::EQUALS => Test::Equal,
-        operators::NOT_EQUALS => Test::NotEqual,
-        operators::LESS => Test::Less,
-        operators::LESS_EQUALS => Test::LessOrEqual,
-        operators::GREATER => Test::Greater,
-        operators::GREATER_EQUALS => Test::GreaterOrEqual,
-        operators::IN => Test::In,
-        "startsWith" => Test::StartsWith,
-        "endsWith" => Test::EndsWith,
-        "contains" => Test::Contains,
+        operators::EQUALS => Predicate::Equal,
+        operators::NOT_EQUALS => Predicate::NotEqual,
+        operators::LESS => Predicate::Less,
+        operators::LESS_EQUALS => Predicate::LessOrEqual,
+        operators::GREATER => Predicate::Greater,
+        operators::GREATER_EQUALS => Predicate::GreaterOrEqual,
+        operators::IN => Predicate::In,
+        "startsWith" => Predicate::StartsWith,
+        "endsWith" => Predicate::EndsWith,
+        "contains" => Predicate::Contains,
         _ => return None,
     })
 }
