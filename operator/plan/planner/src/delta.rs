@@ -1,6 +1,6 @@
 //! The difference between desired and committed entries and facts.
 
-use std::borrow::{Borrow, Cow};
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -98,18 +98,17 @@ pub(crate) fn table_delta_to(
 }
 
 /// A delta that leads to exactly these entries and these encoded rules, which take precedence. `None` when they are committed. Cost: O(entries).
-pub(crate) fn gateway_delta_to<'a>(
+pub(crate) fn gateway_delta_to(
     snapshot: &RoutingSnapshot,
     gateway: &GatewayKey,
     entries: BTreeMap<GatewayEntryKey, GatewayEntry>,
-    rules: impl Iterator<Item = (Vec<u8>, &'a [u8])>,
+    rules: impl Iterator<Item = (Vec<u8>, Vec<u8>)>,
 ) -> Option<GatewayDelta> {
     let none = GatewayChain::default();
     let chain = snapshot.gateway(gateway).unwrap_or(&none);
     let entries = entries
         .into_iter()
-        .map(|(key, entry)| (encode(&key), Cow::Owned(encode(&entry))));
-    let rules = rules.map(|(key, rule)| (key, Cow::Borrowed(rule)));
+        .map(|(key, entry)| (encode(&key), encode(&entry)));
     let whole = snapshot.whole(gateway);
     let before = whole.map(|whole| whole.tip_entries()).unwrap_or_default();
     let ops = api_snapshot::diff_encoded(&before, &entries.chain(rules).collect());

@@ -30,7 +30,7 @@ impl Translation {
         routes.filter_map(move |(route, rules)| {
             rules
                 .split()
-                .any(|(_, rule)| selects(rule))
+                .any(|(_, rule)| selects(&rule))
                 .then_some(route)
         })
     }

@@ -165,7 +165,7 @@ impl Translation {
     }
 
     /// The encoded key and value of each rule of a Gateway. A new leader compares them with the committed ones.
-    pub fn encoded_rules(&self, key: &GatewayKey) -> impl Iterator<Item = (Vec<u8>, &[u8])> {
+    pub fn encoded_rules(&self, key: &GatewayKey) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         self.rules(key).flat_map(|(route, rules)| {
             rules.split().map(|(position, rule)| {
                 (

@@ -38,8 +38,8 @@ impl Version {
             let Some(encoded) = self.encoded.get(gateway) else {
                 continue;
             };
-            for ((_, rule), (_, encoding)) in rules.iter().zip(encoded.split()) {
-                size.add_rule(rule, encoding.len());
+            for ((_, rule), bytes) in rules.iter().zip(encoded.lengths()) {
+                size.add_rule(rule, bytes);
             }
             for (_, policy) in &self.policies {
                 size.add_policy(policy.content.bytes);
