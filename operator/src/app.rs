@@ -367,6 +367,8 @@ fn planner(config: &Config, pool: Option<PoolKey>, privileged_below: u16) -> Pla
             .environment()
             .serve_ingresses(settings, crate::parallel::run);
     }
+    let environment = planner.versions_mut().environment();
+    environment.translate_in_parallel(crate::parallel::run);
     planner.set_secret_seed(rand::random());
     planner
 }

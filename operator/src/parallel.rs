@@ -1,6 +1,6 @@
-//! Threads for the pure conversion of Ingresses.
+//! Threads for the pure conversion of Ingresses and translation of routes.
 
-/// See [`operator_ingress::Parallel`]. It leaves out a job whose thread cannot start.
+/// See `operator_index::Parallel`. It leaves out a job whose thread cannot start.
 pub(crate) fn run(count: usize, job: &(dyn Fn(usize) + Sync)) {
     std::thread::scope(|scope| {
         for number in 1..count {

@@ -94,6 +94,10 @@ use by_name::ByName;
 use fallbacks::Fallbacks;
 use links::Links;
 
+/// Calls a job with each number below a count, on several threads. The pure readers of an index get
+/// their threads this way. It can skip a job, which the caller must then do itself.
+pub type Parallel = fn(usize, &(dyn Fn(usize) + Sync));
+
 /// All objects and their reverse references.
 #[derive(Debug, Default)]
 pub struct Index {

@@ -63,7 +63,7 @@ use self::names::Naming;
 pub use self::objects::{Generated, document, prune};
 pub use self::samples::{Sample, Samples};
 pub use self::served::{
-    ClassSettings, Parallel, Report, Served, Settings, WaitingHost, class_name_for, version,
+    ClassSettings, Report, Served, Settings, WaitingHost, class_name_for, version,
 };
 use self::services::Services;
 use self::settings::{Annotated, Surroundings};

@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use api::{GatewayKey, Kind, Name, ObjectKey};
 use api_snapshot::Level;
-use operator_index::{Dirty, Index, Multimap};
+use operator_index::{Dirty, Index, Multimap, Parallel};
 use operator_objects::Unread;
 use operator_objects::spec::Event;
 
@@ -64,9 +64,6 @@ const PREREQUISITES: [Kind; 11] = [
 const SITES_PER_ROUND: usize = 256;
 /// Fewer sites do not pay for a thread.
 const SITES_PER_THREAD: usize = 64;
-
-/// Calls a job with each number below a count, on several threads. The caller does the jobs that it leaves out.
-pub type Parallel = fn(usize, &(dyn Fn(usize) + Sync));
 
 /// A host of an Ingress whose conversion waits.
 pub struct WaitingHost<'a> {

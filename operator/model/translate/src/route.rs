@@ -167,7 +167,8 @@ impl<'a> RouteContext<'a> {
         }
     }
 
-    fn translate(&self, route: &Route) -> RouteOutput {
+    /// Translates one version of a route.
+    pub(crate) fn translate(&self, route: &Route) -> RouteOutput {
         let expressions = Expressions::new(self.expressions, self.only_known_expressions);
         let mut rules = rules(RuleContext {
             view: self.view,

@@ -1,5 +1,6 @@
 //! The results of all translations, and their incremental update.
 
+mod ahead;
 mod ancestors;
 mod budgets;
 mod degraded;
@@ -37,7 +38,7 @@ use api::{
 use api_compact::{RecentValues, SortedMap};
 use api_snapshot::facts::{Certificate, TrustBundle};
 use api_snapshot::{GatewayEntry, GatewayEntryKey};
-use operator_index::{Dirty, Index, Parent};
+use operator_index::{Dirty, Index, Parallel, Parent};
 
 use self::ancestors::UnlistedAncestors;
 use self::budgets::RouteBudgets;
@@ -136,6 +137,7 @@ pub struct Translation {
     wide_ingress_hosts: BTreeSet<GatewayKey>,
     /// The format level at the last update.
     level: api_snapshot::Level,
+    parallel: Option<Parallel>,
     panics_on: Option<ObjectKey>,
 }
 
@@ -445,9 +447,7 @@ impl Translation {
             self.index_listeners(view, update);
             let mut routes = self.routes_with_turn(view, update);
             routes.sort_by_cached_key(|key| view.indexed_route(key).map(|route| route.created_at));
-            for key in &routes {
-                self.update_route(view, key, self.exceeds_limit(&key.namespace), update);
-            }
+            self.update_routes(view, &routes, update);
             busy_tenants.append(&mut self.take_busy_tenants_with_room(view));
             self.admit_waiting(view, update);
         }

@@ -19,6 +19,7 @@ mod infrastructure;
 mod last_good;
 mod limits;
 mod listener_sets;
+mod parallel;
 mod related;
 mod request_policies;
 mod shadowed;

@@ -18,6 +18,14 @@ use crate::route::{
 };
 use crate::status::{gateway_object, listener_set_object, newest_generation};
 
+/// A route that is translated, but not stored yet.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct UnstoredRoute {
+    /// `None` if the route does not exist.
+    pub(super) output: Option<RouteOutput>,
+    pub(super) rule_without_backend: Option<u16>,
+}
+
 /// Returns the bytes with which a route counts for the limit of its namespace.
 fn namespace_bytes(view: &Index, key: &RouteKey, version: &Version) -> usize {
     let output = &version.output;
@@ -52,8 +60,20 @@ impl Translation {
         only_known_expressions: bool,
         update: &mut Update,
     ) {
+        let route = self.translate_route(view, key, only_known_expressions);
+        self.store_route(view, key, route, update);
+    }
+
+    /// Applies the limits to a translated route, and replaces its former translation.
+    pub(super) fn store_route(
+        &mut self,
+        view: &Index,
+        key: &RouteKey,
+        route: UnstoredRoute,
+        update: &mut Update,
+    ) {
         update.translated_routes += 1;
-        let mut output = self.translate_route(view, key, only_known_expressions);
+        let mut output = route.output;
         if output
             .as_ref()
             .is_some_and(|output| output.invalid.is_some())
@@ -144,14 +164,13 @@ impl Translation {
         if exists {
             let has_other_listeners = !old.attachment.attached.is_empty()
                 && !old.attachment.attached.iter().eq(&output.attached);
-            let spec = view.route(key);
             let attachment = RouteAttachment {
                 gateways,
                 attached: Box::from_iter(output.attached),
                 status: output.status,
             };
             let route = TranslatedRoute {
-                rule_without_backend: spec.and_then(|of| rule_without_backend(&of.rules)),
+                rule_without_backend: route.rule_without_backend,
                 attachment: self
                     .recent_attachments
                     .share(attachment, RouteAttachment::summary),
@@ -229,18 +248,22 @@ impl Translation {
         }
     }
 
-    fn translate_route(
+    pub(super) fn translate_route(
         &self,
         view: &Index,
         key: &RouteKey,
         only_known_expressions: bool,
-    ) -> Option<RouteOutput> {
+    ) -> UnstoredRoute {
         let context = self.route_context(view, key, only_known_expressions);
         let translated = guarded(|| {
             self.maybe_panic(&key.object());
             translate_route(context, key)
         });
-        translated.unwrap_or_else(|message| Some(quarantined(context, key, &message)))
+        let spec = view.route(key);
+        UnstoredRoute {
+            output: translated.unwrap_or_else(|message| Some(quarantined(context, key, &message))),
+            rule_without_backend: spec.and_then(|spec| rule_without_backend(&spec.rules)),
+        }
     }
 
     /// Replaces the rules of a route in a Gateway. `new` is sorted by position; `encoded` is its encoding, `None` without rules.

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::{GatewayKey, PoolName, TenantId, Timestamp};
 use api_pool::rollback::RolloutMode;
 use api_snapshot::former_address::FormerAddress;
-use operator_ingress::{Parallel, Served, Settings};
+use operator_index::Parallel;
+use operator_ingress::{Served, Settings};
 
 use super::Store;
 
@@ -27,6 +28,11 @@ impl<'a> Environment<'a> {
         model.index = index.with_main_pool(model.translation.settings().pool.clone());
         model.ingresses = ingresses;
         model.ingresses.set_parallel(parallel);
+    }
+
+    /// Lets the translation of all objects use a second thread.
+    pub fn translate_in_parallel(self, parallel: Parallel) {
+        self.0.model.translation.set_parallel(parallel);
     }
 
     /// From now on, the source reads Secrets and ConfigMaps one by one.
