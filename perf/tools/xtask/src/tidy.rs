@@ -8,6 +8,7 @@ mod guides;
 mod packages;
 mod pages;
 mod plot;
+mod profiles;
 mod purity;
 mod rooms;
 mod source;

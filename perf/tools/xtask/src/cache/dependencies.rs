@@ -52,7 +52,7 @@ fn entry(profile: &Path) -> PathBuf {
     let checksums = Vec::from_iter(lock.lines().filter(|line| line.starts_with("checksum")));
     // Cargo does not notice another C library, and containers can share a cache.
     let system = fs::read("/etc/os-release").unwrap_or_default();
-    // `.ci/run` sets it. It changes the build of aws-lc, but not the hash of that unit.
+    // `.ci/run` sets this variable, which changes the build of aws-lc, but not the hash of that unit.
     let entropy = std::env::var_os("AWS_LC_SYS_NO_JITTER_ENTROPY");
     super::entry(
         &profile.file_name().unwrap_or_default().to_string_lossy(),

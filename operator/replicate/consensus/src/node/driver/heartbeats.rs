@@ -123,7 +123,7 @@ impl<S: StateMachine, F: FnMut(Observed<S::Output>)> Driver<S, F> {
 
     /// A leader is at rest if nothing changes, and each member has all entries and has answered the
     /// newest heartbeat. So a slow link or a busy member gets frequent heartbeats, which the lease needs.
-    /// Any other member returns the slowest pace that its leader can have.
+    /// A follower assumes the slowest pace that its leader can have.
     pub(super) fn pace(&self) -> Pace {
         if self.config.tick > TICK_MAX_FOR_REST {
             return Pace::Normal;

@@ -189,7 +189,7 @@ fn heartbeats_stay_frequent_while_one_member_does_not_answer() {
 }
 
 #[test]
-fn a_leader_keeps_its_lease_at_rest_if_answers_need_half_a_second() {
+fn a_leader_whose_answers_need_half_a_second_keeps_its_lease_with_frequent_heartbeats() {
     let mut group = Group::at_rest();
     group.delays = [0, 5, 5];
     group.run(20);
