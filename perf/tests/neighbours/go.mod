@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours
 
-go 1.27.4
+go 1.27.3
 
 require sigs.k8s.io/yaml v1.6.0
 

@@ -1,6 +1,6 @@
 module shardway.dev/perf/cluster/tools/envoy-gateway
 
-go 1.27.4
+go 1.27.3
 
 tool github.com/envoyproxy/gateway/cmd/envoy-gateway
 

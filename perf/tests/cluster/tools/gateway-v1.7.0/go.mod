@@ -1,6 +1,6 @@
 module shardway.dev/perf/cluster/tools/gateway-v1.7.0
 
-go 1.27.4
+go 1.27.3
 
 require sigs.k8s.io/gateway-api/conformance v1.7.0
 

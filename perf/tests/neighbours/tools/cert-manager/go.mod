@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/cert-manager
 
-go 1.27.4
+go 1.27.3
 
 require (
 	github.com/cert-manager/cert-manager v1.21.3

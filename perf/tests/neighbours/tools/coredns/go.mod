@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/coredns
 
-go 1.27.4
+go 1.27.3
 
 require github.com/coredns/coredns v1.15.0
 

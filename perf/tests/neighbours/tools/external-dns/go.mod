@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/external-dns
 
-go 1.27.4
+go 1.27.3
 
 require sigs.k8s.io/external-dns v0.24.0
 

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/flagger
 
-go 1.27.4
+go 1.27.3
 
 tool github.com/fluxcd/flagger/cmd/flagger
 

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/gatekeeper
 
-go 1.27.4
+go 1.27.3
 
 require github.com/open-policy-agent/gatekeeper/v3 v3.23.1
 

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/health
 
-go 1.27.4
+go 1.27.3
 
 require (
 	github.com/fluxcd/cli-utils v1.4.0

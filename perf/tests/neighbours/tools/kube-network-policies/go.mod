@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/kube-network-policies
 
-go 1.27.4
+go 1.27.3
 
 require (
 	github.com/armon/go-radix v1.0.0 // indirect

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/kube-state-metrics
 
-go 1.27.4
+go 1.27.3
 
 require (
 	cel.dev/expr v0.25.2 // indirect

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/kyverno
 
-go 1.27.4
+go 1.27.3
 
 require (
 	github.com/kyverno/kyverno v1.19.1

@@ -1,6 +1,6 @@
 module shardway.dev/perf/neighbours/tools/pebble
 
-go 1.27.4
+go 1.27.3
 
 require (
 	github.com/go-jose/go-jose/v4 v4.1.8 // indirect
