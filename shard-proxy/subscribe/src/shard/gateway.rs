@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 
 use api::{GatewayKey, PortKey, Revision};
 use api_snapshot::facts::Binding;
-use api_snapshot::{CommittedDelta, GatewayDelta, GatewayEntryKey, Op, SetHash, decode, encode};
+use api_snapshot::{
+    CommittedDelta, GatewayDelta, GatewayEntryKey, Op, SetHash, decode, encode_large,
+};
 use api_wire::delivery::FromShard;
 use shard_proxy_table::{ApplyError, SubTable, TableBuilder};
 
@@ -46,7 +48,7 @@ pub(super) struct WaitingDelta {
 impl WaitingDelta {
     pub(super) fn new(mut committed: CommittedDelta) -> Self {
         Self {
-            encoded_ops: encode(&std::mem::take(&mut committed.delta.ops)),
+            encoded_ops: encode_large(&std::mem::take(&mut committed.delta.ops)),
             without_ops: committed,
         }
     }
