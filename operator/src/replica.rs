@@ -195,13 +195,14 @@ async fn follow_members(
     restart::without_log(&data, is_wanted).await;
 }
 
-/// Pause between two reads of the StatefulSet.
+/// Interval of the reads of the StatefulSet.
 const SCALE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Follows the desired number of replicas in the StatefulSet, which may change after this process was started.
 async fn follow_scale(sets: Api<StatefulSet>, set: String, replicas: watch::Sender<u64>) {
-    for pause in std::iter::once(Duration::ZERO).chain(std::iter::repeat(SCALE_INTERVAL)) {
-        tokio::time::sleep(pause).await;
+    let mut reads = api_progress::periods(SCALE_INTERVAL);
+    loop {
+        reads.tick().await;
         // Without an answer, the last number stays in effect.
         let Ok(found) = sets.get(&set).await else {
             continue;
