@@ -16,8 +16,6 @@ const RECENT: Duration = Duration::from_secs(20);
 const RECENT_MAX: usize = 4096;
 /// Other meters in a report, in turns, for a leader that was absent for longer.
 const OLDER_MAX: usize = 256;
-/// Shortest time between two rounds over the older meters. At rest, they would be most of each report.
-const ROUND_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without traffic after which a meter ends.
 const KEPT: Duration = Duration::from_secs(24 * 3600);
 
@@ -66,11 +64,6 @@ impl Meters {
             .div_ceil(RECENT_MAX)
     }
 
-    /// Makes the next report contain older meters, because no later round can follow it.
-    pub(super) fn end_pause(&mut self) {
-        self.older.round_began_at = None;
-    }
-
     /// The readings for the next report. Cost: O(recent meters).
     pub(super) fn report(&mut self, now: Instant) -> Vec<(TenantId, MeterReading)> {
         for (tenant, (reading, at)) in self.recent.extract_if(|_, (_, at)| now - *at >= RECENT) {
@@ -96,7 +89,6 @@ struct OlderMeters {
     origin: Option<Instant>,
     /// The last meter of the previous turn; empty at the start of a round.
     cursor: Box<[u8]>,
-    round_began_at: Option<Instant>,
 }
 
 /// The tenant, the seconds from [`OlderMeters::origin`] to the end of the meter, and the reading.
@@ -116,15 +108,8 @@ impl OlderMeters {
         (found == *tenant && self.encoded.remove(&bytes)).then_some(reading)
     }
 
-    /// The next [`OLDER_MAX`] meters, or none between two rounds. Those that have ended are removed instead.
+    /// The next [`OLDER_MAX`] meters. Those that have ended are removed instead.
     fn next_turn(&mut self, now: Instant) -> Vec<(TenantId, MeterReading)> {
-        if self.cursor.is_empty() {
-            let is_recent = |began_at| now - began_at < ROUND_INTERVAL;
-            if self.encoded.is_empty() || self.round_began_at.is_some_and(is_recent) {
-                return Vec::new();
-            }
-            self.round_began_at = Some(now);
-        }
         let now = self.origin.map_or(0, |origin| (now - origin).as_secs());
         let (mut readings, mut ended) = (Vec::new(), Vec::new());
         let mut cursor = Box::default();
@@ -176,23 +161,6 @@ mod tests {
             let seen = BTreeMap::from_iter((0..reports).flat_map(|_| meters.report(start + after)));
             assert_eq!(seen.len(), expected);
         }
-    }
-
-    #[test]
-    fn older_meters_pause_between_two_rounds_until_the_shard_stops() {
-        let (mut meters, start) = (Meters::default(), Instant::now());
-        let one = UsageCounts {
-            requests: 1,
-            ..UsageCounts::default()
-        };
-        for number in 0..OLDER_MAX + 1 {
-            meters.add(&TenantId::Namespace(number.to_string()), one, start, 1);
-        }
-        let at = |second| start + RECENT + Duration::from_secs(second);
-        let lengths = [0, 1, 2, 9, 10, 11, 12].map(|second| meters.report(at(second)).len());
-        assert_eq!(lengths, [OLDER_MAX, 1, 0, 0, OLDER_MAX, 1, 0]);
-        meters.end_pause();
-        assert_eq!(meters.report(at(13)).len(), OLDER_MAX);
     }
 
     #[test]

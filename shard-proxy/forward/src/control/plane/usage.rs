@@ -88,7 +88,6 @@ impl DataPlane {
         let mut meter = self.meter.lock();
         // A report can have made a batch meanwhile, which the leader has not read.
         meter.batched_at.take_if(|at| Some(*at) == batched_at);
-        meter.tenants.meters.end_pause();
         meter.usage = self.measure(&mut meter);
         let reports = meter.tenants.meters.reports_for_recent(Instant::now());
         reports.max(meter.usage.requests.is_some().into())
